@@ -27,7 +27,7 @@ import {
 } from '../search/fail-on.ts';
 import { accepts, hasId, type Baseline } from './findings/baseline.ts';
 import { isAdvisoryFault } from './findings/classify.ts';
-import { allAssumptions, untestedOf, type Untested } from './findings/coverage.ts';
+import { allAssumptions, testGap, untestedOf, type TestGap, type Untested } from './findings/coverage.ts';
 import type { Finding } from './findings/finding.ts';
 import { undecidedGaps } from './findings/undecided.ts';
 import { locate } from './findings/locate.ts';
@@ -151,8 +151,8 @@ export function isDrydockViolation({ checker, diagnosis }: Violation): boolean {
 }
 
 /** Returns the gaps that make a test incomplete. */
-export function openGaps({ untested }: Pick<TestReport, 'untested'>): readonly Untested[] {
-  return untested.filter(({ isGap, isAccepted }) => isGap && isAccepted !== true);
+export function openGaps({ untested }: Pick<TestReport, 'untested'>): readonly TestGap[] {
+  return untested.filter((one): one is TestGap => one.isGap && one.isAccepted !== true);
 }
 
 export function withVerdict(
@@ -163,7 +163,7 @@ export function withVerdict(
   const thresholds = thresholdsOf({ failOn, failOnGaps });
   const gaps = [...report.untested.filter(({ topic }) => topic !== 'finding'), ...undecidedGaps(findings)];
   const untested = gaps.map((gap): Untested =>
-    baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
+    gap.isGap && baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
   );
   const severities = [
     ...findings.flatMap(({ severity, isAccepted }) => (isAccepted === true ? [] : severity)),
@@ -426,12 +426,9 @@ export class TestSummary {
       findings,
       stop: this.hasFailedToStart ? 'its group did not start' : crash,
     });
-    const stepGaps = steps.map((text): Untested => ({
-      topic: 'step',
-      id: `untested/${this.#gaps.get(text)}/${name}`,
-      text: `${text}.`,
-      isGap: true,
-    }));
+    const stepGaps = steps.map((subject) =>
+      testGap('step', { id: `untested/${this.#gaps.get(subject)}/${name}`, subject }),
+    );
     const report = {
       ...empty,
       findings,

@@ -11,6 +11,7 @@ import { ObjectHistory, type Track } from './object-history.ts';
 import { PodNetworkFaults } from './chaos/pod-network-faults.ts';
 import type { LoadTally } from './load/load-tally.ts';
 import type { ContainerInput } from './containers/behaviour.ts';
+import { GapSet } from '../manifests/gap.ts';
 
 /** A container process on a simulated host. */
 export interface ContainerProcess {
@@ -73,7 +74,7 @@ export class ClusterState {
   /** The longest round trip of an application's request that reached a working container. */
   slowestResponseMillis = 0;
   /** What the scenario asks for that a model could not simulate. Each gap makes the run incomplete. */
-  readonly gaps = new Set<string>();
+  readonly gaps = new GapSet();
   /** By `namespace/resource`, when a write of an object last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();
   /** The UIDs of the pods in which a user's program or extension has failed a startup or liveness probe. */

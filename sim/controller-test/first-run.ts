@@ -104,18 +104,16 @@ export function* scheduleGaps(
   const known = checkpoints.flatMap(({ schedules = [] }) => schedules.map(({ series }) => series));
   for (const series of ticksOf(events).keys())
     if (!known.includes(series))
-      yield minorGap(
-        `series/${series}`,
-        `${series} is not compared, because it is not created at even intervals`,
-      );
+      yield minorGap(`series/${series}`, `${series} is not compared`, {
+        cause: 'it is not created at even intervals',
+      });
   const cron = /"(@(hourly|daily|weekly|monthly)|([\d*/,-]+ ){2}[\d*/,?-]+( [\w*/,?-]+){2,3})"/.exec(
     JSON.stringify(changes),
   );
   if (cron !== null && known.length === 0 && !events.some(({ kind }) => kind === 'CronJob'))
-    yield minorGap(
-      'schedule',
-      `no work of the schedule ${cron[0]} is compared; to test it, make it run every minute`,
-    );
+    yield minorGap('schedule', `no work of the schedule ${cron[0]} is compared`, {
+      remedy: 'to test it, make it run every minute',
+    });
 }
 
 /** `periodic` has the rules by which periodic work is left out of the states. */

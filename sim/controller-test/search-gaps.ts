@@ -1,6 +1,7 @@
 /** The gaps of a controller test. Their IDs do not depend on seeds or on how far a search got. */
 
 import { errorKeyOf } from '../scenario/controller-run/reconcile-errors.ts';
+import { createGap, type Gap, type GapParts } from '../manifests/gap.ts';
 
 /** An error with which reconciles keep failing, even without faults. */
 export interface SearchWarning {
@@ -10,20 +11,19 @@ export interface SearchWarning {
   readonly changes: readonly number[];
 }
 
-export interface SearchGap {
-  /** A baseline accepts the gap by this ID. */
-  readonly id: string;
-  readonly text: string;
-  /** Set for a gap that `--fail-on-gaps major` allows. */
-  readonly isMinor?: true;
+export interface SearchGap extends Gap {
   readonly isAccepted?: true;
 }
 
 /** The name of the gap for faults that no run reached, or for which the time ran out. */
 export const untriedFaults = 'some-faults';
 
-export function minorGap(name: string, text: string): SearchGap {
-  return { id: `untested/${name}`, text, isMinor: true };
+export function minorGap(
+  name: string,
+  subject: string,
+  parts?: Pick<GapParts, 'cause' | 'remedy'>,
+): SearchGap {
+  return createGap({ id: `untested/${name}`, subject, ...parts, isMinor: true });
 }
 
 /** A warning is also a gap, because the code after a step that always fails has not been tested. */

@@ -57,6 +57,8 @@ export interface SearchReport {
   readonly gaps: readonly string[];
   /** All gaps with their IDs: `untested`, `warnings`, `gaps` and the faults that were not tried. */
   readonly namedGaps: readonly SearchGap[];
+  /** The IDs in the baseline or in `--accept` that no gap has. */
+  readonly unusedBaseline: readonly string[];
   /** Present if open gaps fail the test. It is the command that accepts them. */
   readonly accept?: string;
   /** YAML that scripts the refused calls to containers, or ''. */

@@ -31,6 +31,7 @@ import { findRace } from './races.ts';
 import type { DrydockViolation, Finding, SearchReport } from './search-report.ts';
 import { shrinkFailure, withoutUnreached, type Failure } from './shrink-failure.ts';
 import { signatureOf, type Symptom } from '../scenario/controller-run/state/symptom.ts';
+import { createGap } from '../manifests/gap.ts';
 
 export interface SearchOptions extends RunSettings, FailFlags {
   readonly strategies: readonly Strategy[];
@@ -438,10 +439,17 @@ export class Search {
       this.#coverage === undefined
         ? []
         : [
-            ...(injectedFaults === 0 ? [{ id: 'untested/faults', text: 'no fault happened' }] : []),
+            ...(injectedFaults === 0
+              ? [createGap({ id: 'untested/faults', subject: 'no fault happened' })]
+              : []),
             ...(compared!.hasCreations
               ? []
-              : [{ id: 'untested/creations', text: 'nothing that the controller creates was compared' }]),
+              : [
+                  createGap({
+                    id: 'untested/creations',
+                    subject: 'nothing that the controller creates was compared',
+                  }),
+                ]),
           ];
     const faults = this.#countFaults();
     const warnings = warningsOf(this.#first!);
@@ -482,6 +490,7 @@ export class Search {
       untested: untested.map(({ text }) => text),
       gaps: gaps.map(({ text }) => text),
       namedGaps,
+      unusedBaseline: accepted.filter((id) => !all.some((gap) => gap.id === id)),
       behaviours: behaviourLines([...this.#unscripted.values()]).join('\n'),
       ignored: [
         ...masks.filter(isCompared).map((mask) => `the name of ${mask}`),

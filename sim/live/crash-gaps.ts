@@ -9,6 +9,7 @@ import { dataEntriesOf } from '../scenario/workloads/data-workloads.ts';
 import { needsOf } from './faults/fault-support.ts';
 import type { RunImage } from './images/run-image.ts';
 import { hasSharedClaims } from './local-plan.ts';
+import { createGap, type Gap } from '../manifests/gap.ts';
 
 interface CrashFacts {
   readonly members: readonly { readonly hasCrashed: boolean }[];
@@ -23,11 +24,11 @@ const claimField = /^(?:persistentVolumeClaim|claimName|ephemeral|volumeClaimTem
 export function findCrashGaps(
   scenario: Scenario,
   { members, agents, hasDisks, images }: CrashFacts,
-): readonly string[] {
+): readonly Gap[] {
   const { cluster, workload, timeline, versions } = scenario;
-  const gaps: string[] = [];
+  const gaps: Gap[] = [];
   const add = (data: string, cause: string, remedy: string): void =>
-    void gaps.push(`a crash kept the unsynced writes of ${data}, because ${cause}; ${remedy}`);
+    void gaps.push(createGap({ subject: `a crash kept the unsynced writes of ${data}`, cause, remedy }));
   const withoutDisks = ['the disks are directories', 'run this as root, with loop devices'] as const;
   if (workload.kv !== undefined && members.some(({ hasCrashed }) => hasCrashed)) {
     if (cluster.agents === undefined)

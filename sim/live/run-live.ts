@@ -48,7 +48,7 @@ import type { LiveCluster } from './live-cluster.ts';
 import type { RealMember } from './real-member.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 import type { ItemEffect } from '../scenario/effects.ts';
-import { gapOf } from '../scenario/gaps.ts';
+import { createGap, type Gap } from '../manifests/gap.ts';
 import { detectionMillisOf, quietMillis } from '../scenario/reaction.ts';
 import { StoreResponseCount, writtenEffects } from '../scenario/written-effects.ts';
 import { withCheckerRequirement } from '../checks/rules/checker-table.ts';
@@ -136,7 +136,7 @@ class LiveRun {
   #cluster: LiveCluster | undefined;
   #timeline: Timeline<TargetHost> | undefined;
   readonly #responses = new StoreResponseCount();
-  readonly #gaps: string[] = [];
+  readonly #gaps: Gap[] = [];
   #services: LiveServices | undefined;
   #measured: { readonly services?: readonly ServiceReport[] } = {};
   #parts: readonly LivePart[] = [];
@@ -269,7 +269,7 @@ class LiveRun {
 
   /** Runs the checkers on what the run has observed. */
   #report(cluster: LiveCluster, playedMillis: number): Omit<RealReport, 'realMillis' | 'notes'> {
-    const { expect, workload, file, name, notices } = this.#scenario;
+    const { expect, workload, name, notices } = this.#scenario;
     const { bus, expectations } = this.#live;
     const { checkers, skippedCheckers } = checkersForRealRun(expect.always);
     const replayed = [...checkers, ...boundCheckers(expect.bounds, workload.service)];
@@ -293,7 +293,7 @@ class LiveRun {
       violations: violations.map(withCheckerRequirement),
       ...coverageOf(all, violations, expectations.emptySelections, this.#scenario, {
         effects: expect.checksEffects ? this.#effects(all, skippedCheckers) : undefined,
-        gaps: [...this.#gaps, ...bus.state.gaps].map((text) => gapOf(text, file)),
+        gaps: [...this.#gaps, ...bus.state.gaps],
       }),
       metrics: { ...meter.metricsFor(this.#scenario), ...serviceMetrics(this.#measured?.services) },
       simulatedMillis: playedMillis,
@@ -507,7 +507,11 @@ class LiveRun {
     const millis = timeline.lastStepMillis + evictionMillis + quietMillis - cluster.now;
     if (millis > reactionMillisMax)
       this.#gaps.push(
-        `${file}:${lineAt(['duration'])}: the run ended before the eviction of pods from a lost node; increase \`duration\``,
+        createGap({
+          location: `${file}:${lineAt(['duration'])}`,
+          subject: 'the run ended before the eviction of pods from a lost node',
+          remedy: 'increase `duration`',
+        }),
       );
     else {
       const last = timeline.disruptions.at(-1)?.step;
@@ -525,7 +529,11 @@ class LiveRun {
       await this.#platform.clock.sleep(pollMillis);
     if (this.#services?.hasOutage === true)
       this.#gaps.push(
-        `${file}:${lineAt(['duration'])}: the run ended during an outage; increase \`duration\``,
+        createGap({
+          location: `${file}:${lineAt(['duration'])}`,
+          subject: 'the run ended during an outage',
+          remedy: 'increase `duration`',
+        }),
       );
   }
 

@@ -9,7 +9,14 @@ import { err, ok, type Result } from '../../src/base/result.ts';
 import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
 import { addOnOf } from './add-ons.ts';
 import { scheduleOf } from './argo-sync.ts';
-import { isRepetition, noticeOf, releasesIn, unsimulated, withoutUnusedDefinitions } from './releases.ts';
+import {
+  isRepetition,
+  noticeOf,
+  unsimulatedGap,
+  releasesIn,
+  unsimulated,
+  withoutUnusedDefinitions,
+} from './releases.ts';
 import {
   deploysPods,
   takesTemplate,
@@ -47,6 +54,7 @@ import { isChaosObject } from './chaos/experiment.ts';
 import { gatewayDefinitionOf, gatewayGroup, isGatewayObject } from './gateway-api.ts';
 import { customResourceDefinitions } from '../../src/api/kinds/customresourcedefinitions.ts';
 import { readChaosPlan, type LocatedPlan } from './chaos/chaos-plan.ts';
+import { GapSet } from './gap.ts';
 
 /** A file or directory of manifests, a chart or a kustomization. */
 export interface FileReference extends Omit<RenderOptions, 'follows'> {
@@ -102,7 +110,7 @@ export class ObjectCatalog {
   readonly foreign: NewObject<ApiObject>[] = [];
   readonly unsimulated: Unsimulated[] = [];
   /** What the objects ask for that is not simulated, with its location. Each gap makes a run incomplete. */
-  readonly gaps = new Set<string>();
+  readonly gaps = new GapSet();
   /** The nodes of another cluster, and the valid chaos experiments. Neither are applied. */
   readonly nodes: Manifest[] = [];
   readonly experiments: NewObject<ApiObject>[] = [];
@@ -551,7 +559,7 @@ export class ObjectCatalog {
     for (const clause of values) {
       const part = unsimulated(given, namespace, location, `${clause}; a copy with the default runs instead`);
       this.#addUnsimulated({ ...part, deploysPods: false });
-      if (!this.#hasStandIns) this.gaps.add(noticeOf(part));
+      if (!this.#hasStandIns) this.gaps.add(unsimulatedGap(part));
     }
     const normalized = normalize(supported, resource.value, namespace);
     if (resource.value === ingresses && !('spec' in normalized)) {
@@ -609,9 +617,11 @@ export class ObjectCatalog {
     }
     const isForeignNode = isExportedNode(given) && !this.#nodeNames.has(given.metadata.name ?? '');
     if (isForeignNode && (this.#hasStandIns || isExported(given)))
-      this.gaps.add(
-        `${location.replace(/:\d+$/, '')}: its nodes and the placement of its pods are not simulated; ${dumpRemedy}`,
-      );
+      this.gaps.add({
+        location: `${location.replace(/:\d+$/, '')}`,
+        subject: 'its nodes and the placement of its pods are not simulated',
+        remedy: dumpRemedy,
+      });
     if (this.#hasStandIns && isForeignNode) {
       this.nodes.push(manifest);
       notice('is not applied; it only describes a node for `sim test` to simulate', 'info');

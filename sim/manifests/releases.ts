@@ -17,6 +17,7 @@ import {
 import type { Notices } from './notices.ts';
 import type { SourceObject } from './rendering.ts';
 import { deploysPods } from './translations.ts';
+import { createGap, type Gap } from './gap.ts';
 
 /** The objects that no release names form one of their own. */
 export function releasesIn(objects: readonly SourceObject[]): readonly (readonly SourceObject[])[] {
@@ -121,6 +122,10 @@ export function unsimulated(
   };
 }
 
-export function noticeOf({ location, kind, name, reason }: Unsimulated): string {
-  return `${location}: ${kind} ${name} is not simulated, because ${reason}`;
+export function unsimulatedGap({ location, kind, name, reason }: Unsimulated): Gap {
+  return createGap({ location, subject: `${kind} ${name} is not simulated`, cause: reason });
+}
+
+export function noticeOf(part: Unsimulated): string {
+  return unsimulatedGap(part).text;
 }

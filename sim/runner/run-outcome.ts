@@ -1,6 +1,6 @@
 /** Applies `--fail-on`, `--fail-on-gaps` and `expect.complete` to the runs of a scenario. */
 
-import type { Gap } from '../scenario/gaps.ts';
+import type { Gap } from '../manifests/gap.ts';
 import { pairVerdictOf, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
 import type { RunDefault, RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
@@ -59,7 +59,7 @@ export function acceptLines({ accept }: Pick<RunOutcome, 'accept'>): readonly st
 
 function acceptField(gaps: readonly Gap[], thresholds: ScenarioThresholds): Pick<RunOutcome, 'accept'> {
   if (thresholds.gaps === 'none') return {};
-  return { accept: [...new Set([...thresholds.accepted, ...gaps.map(({ name }) => name)])] };
+  return { accept: [...new Set([...thresholds.accepted, ...gaps.map(({ id }) => id)])] };
 }
 
 export function withOutcome<T extends Run>(run: T, thresholds: ScenarioThresholds): T & RunOutcome {
@@ -125,7 +125,7 @@ function withOwnOutcome<T extends SingleRun>(
  */
 export class SweepOutcome {
   readonly #thresholds: ScenarioThresholds;
-  /** Each gap by its name, from the lowest seed, with the number of runs that had it. */
+  /** Each gap by its ID, from the lowest seed, with the number of runs that had it. */
   readonly #gaps = new Map<string, Gap & { readonly seed: number; readonly runs: number }>();
   #runs = 0;
   /** Each difference with its lowest seed. */
@@ -155,15 +155,18 @@ export class SweepOutcome {
       return { ...run, ...fields, verdict: isFatal ? 'failed' : 'passed' };
     }
     this.#runs++;
-    for (const [name, gap] of new Map(run.gaps?.map((one) => [one.name, one]))) {
-      const known = this.#gaps.get(name);
+    for (const [id, gap] of new Map(run.gaps?.map((one) => [one.id, one]))) {
+      const known = this.#gaps.get(id);
       const first = known !== undefined && known.seed < run.seed ? known : { ...gap, seed: run.seed };
-      this.#gaps.set(name, { ...first, runs: (known?.runs ?? 0) + 1 });
+      this.#gaps.set(id, { ...first, runs: (known?.runs ?? 0) + 1 });
     }
     for (const one of run.differences ?? []) {
       const known = this.#differences.get(one.name);
-      if (known === undefined || run.seed < known.seed)
-        this.#differences.set(one.name, { ...one, seed: run.seed, text: `seed ${run.seed}: ${one.text}` });
+      // An entry of `accept` is unused only if it is so in every run.
+      const isUsed = ({ isUnused }: RunDifference): number => Number(isUnused !== true);
+      if (known !== undefined && (isUsed(one) - isUsed(known) || known.seed - run.seed) <= 0) continue;
+      const text = one.isUnused === true ? one.text : `seed ${run.seed}: ${one.text}`;
+      this.#differences.set(one.name, { ...one, seed: run.seed, text });
     }
     for (const one of run.defaults ?? []) this.#defaults.set(one.text, one);
     const result = withOutcome(run, { ...this.#thresholds, gaps: 'none' });
@@ -195,7 +198,7 @@ export class SweepOutcome {
     const defaults = [...this.#defaults.keys()].toSorted().map((text) => this.#defaults.get(text)!);
     const gaps = [...this.#gaps.keys()]
       .toSorted()
-      .map((name) => this.#gaps.get(name)!)
+      .map((id) => this.#gaps.get(id)!)
       .filter(({ isIdle, runs }) => isIdle !== true || runs === this.#runs);
     const untested = gaps.map(({ text, seed, runs }) =>
       runs === this.#runs ? text : `seed ${seed}: ${text}`,

@@ -28,6 +28,7 @@ import {
 } from './replace-flags.ts';
 import { locateScenario, readScenarioText } from './scenario-file.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
+import { createGap } from '../manifests/gap.ts';
 
 /** The flags that change a scenario. Their paths are relative to the working directory. */
 export interface Overrides extends ReplaceFlags {
@@ -106,7 +107,11 @@ export function selectRun(scenario: ParsedScenario, only: PairRun | undefined): 
   if (only === 'remedy') return remedy.scenario;
   const { remedy: _, ...raw } = scenario.raw;
   // A gap is shown only if nothing fails, so an outage that does not occur is incomplete instead of passed.
-  const gap = `${file}: the outage was not reproduced, because every expectation held`;
+  const gap = createGap({
+    location: file,
+    subject: 'the outage was not reproduced',
+    cause: 'every expectation held',
+  });
   return { ...scenario, raw, remedy: undefined, gaps: [...gaps, gap] };
 }
 

@@ -53,12 +53,3 @@ export function itemEffect(item: Item, effect: Effect): ItemEffect {
 export function isGap({ tookEffect, isOptional }: ItemEffect): boolean {
   return !tookEffect && isOptional !== true;
 }
-
-/** Describes an item without effect, for the report's `untested`. */
-export function gapText(file: string, item: ItemEffect): string {
-  return `${file}:${item.line}: ${item.name} ${noEffectText(item)}: ${item.reason}`;
-}
-
-export function noEffectText({ kind }: Item): string {
-  return kind === 'expectation' ? 'was not exercised' : 'had no effect';
-}

@@ -14,6 +14,9 @@ import { workloadOf } from '../cluster/pod-owner.ts';
 /** The resources for which the kubelet evicts pods. */
 const evictable = new Set(['memory', 'disk', 'pids']);
 
+/** An event for which a run waits. If its description has a measured value, `id` has `*` in that place. */
+export type Wait = readonly [untilMillis: number, event: string, id?: string];
+
 export class GrowthWaits {
   /** When an amount last reached its limit for the first time after a step. */
   reachedMillis = 0;
@@ -42,11 +45,8 @@ export class GrowthWaits {
   }
 
   /** Returns when each awaited amount will reach its limit, with a description of that event. */
-  pending(
-    exhaustions: readonly Exhaustion[],
-    nowMillis: number,
-  ): readonly (readonly [millis: number, subject: string])[] {
-    const waits = new Map<string, readonly [number, string]>();
+  pending(exhaustions: readonly Exhaustion[], nowMillis: number): readonly Wait[] {
+    const waits = new Map<string, Wait>();
     for (const { workload, container, resource, atMillis } of exhaustions.toSorted(
       (a, b) => a.atMillis - b.atMillis,
     )) {
@@ -55,9 +55,10 @@ export class GrowthWaits {
       if (waits.has(key) || keys.some((one) => this.#hasReached(one))) continue;
       for (const one of keys) this.#awaited.add(one);
       const minutes = Math.ceil((atMillis - nowMillis) / 60_000);
-      const subject = `the growing ${resource} of container ${container} of ${workload} reached its limit, which takes ${minutes} min more`;
+      const event = (time: number | '*'): string =>
+        `the growing ${resource} of container ${container} of ${workload} reached its limit, which takes ${time} min more`;
       if (atMillis <= nowMillis) this.#reach(key, nowMillis);
-      else waits.set(key, [atMillis, subject]);
+      else waits.set(key, [atMillis, event(minutes), event('*')]);
     }
     return [...waits.values()];
   }

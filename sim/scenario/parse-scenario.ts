@@ -50,8 +50,8 @@ import { readApiCapacity, readLeaderElection } from './read-control-plane.ts';
 import { validateApiLoads } from './validate-api-loads.ts';
 import { readDumpedCluster, type DumpedCluster } from './dump/read-dumped-cluster.ts';
 import type { Manifest } from '../manifests/manifest.ts';
-import { noticeOf } from '../manifests/releases.ts';
-import { idleText } from '../manifests/chaos/chaos-plan.ts';
+import { unsimulatedGap } from '../manifests/releases.ts';
+import { idleGap } from '../manifests/chaos/chaos-plan.ts';
 import type { Located } from '../manifests/merge.ts';
 import { withRealDefaults } from './real-defaults.ts';
 import { dataEntriesOf, validateDataWorkloads } from './workloads/data-workloads.ts';
@@ -301,7 +301,7 @@ function readContent(
         ([path, reason]) => `${file}:${lineAt(path)}: ${formatPath(path)} has no effect: ${reason}`,
       ),
     ],
-    gaps: [...catalog.gaps, ...catalog.idlePlans.map(idleText)],
+    gaps: [...catalog.gaps, ...catalog.idlePlans.map(idleGap)],
     ...(expect.checksEffects && { addOnGaps: modelGaps.addOnGaps() }),
     lineAt,
     extensions,
@@ -414,8 +414,9 @@ function addDump(
 ): readonly Manifest[] {
   const added = catalog.add([{ item: { file }, locate: () => file, objects }]);
   const unsimulated = catalog.unsimulated.filter(({ isMinor }) => isMinor !== true);
-  for (const gap of [...gaps, ...unsimulated.map(noticeOf)]) catalog.gaps.add(gap);
-  for (const { location, message } of catalog.report.findings) catalog.gaps.add(`${location}: ${message}`);
+  for (const gap of [...gaps, ...unsimulated.map(unsimulatedGap)]) catalog.gaps.add(gap);
+  for (const { location, kind, name, message } of catalog.report.findings)
+    catalog.gaps.add({ location, id: `${kind} ${name} is not deployed`, subject: message });
   if (!added.ok) report(['cluster', 'dump'], `: ${added.error[0]!.text}`);
   return added.ok ? added.value : [];
 }

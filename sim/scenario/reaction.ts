@@ -12,9 +12,10 @@ import { millisBounds } from '../cluster/input/ranges.ts';
 import { leakMillis } from '../cluster/load/holdings.ts';
 import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import { placedPods } from './actions/procedure.ts';
-import { GrowthWaits } from './growth-waits.ts';
+import { GrowthWaits, type Wait } from './growth-waits.ts';
 import type { Scenario } from './scenario.ts';
 import { takeoverMillis } from '../cluster/cluster-model.ts';
+import type { GapParts } from '../manifests/gap.ts';
 
 /** How long a settled cluster must be unchanged. */
 export const quietMillis = 3000;
@@ -46,15 +47,12 @@ interface ReactionSources {
   outageSinceMillis(): number | undefined;
 }
 
-/** A reaction that can come until a certain time. */
-type Wait = readonly [untilMillis: number, subject: string];
-
 /** Decides when the cluster has reacted to the last step, to timed behaviours and to growing amounts. It adds no event to the run. */
 export class Reaction implements Checker {
   readonly name = 'reaction';
   readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
   /** What was still to come when the wait ended. */
-  unfinished: readonly string[] = [];
+  unfinished: readonly GapParts[] = [];
   /** The time of the last step, timed behaviour or exhausted resource that the run has waited for. */
   lastCauseMillis = 0;
   readonly #scenario: Scenario;
@@ -114,7 +112,12 @@ export class Reaction implements Checker {
     // A request that hangs is a failure only after its timeouts, which bound this wait.
     this.#quietAtMillis ??= nowMillis;
     if (this.#sources.pendingSinceMillis() < this.#quietAtMillis - pollMillis) return false;
-    this.unfinished = [...waits.slice(0, 1), ...growing].map(([, subject]) => subject);
+    this.unfinished = [...waits.slice(0, 1), ...growing].map(([, event, id = event]) => ({
+      id: `the run ended before ${id}`,
+      subject: `the run ended before ${event}`,
+      location: `${this.#scenario.file}:${this.#scenario.lineAt(['duration'])}`,
+      remedy: 'increase `duration`',
+    }));
     return true;
   }
 

@@ -8,11 +8,12 @@ import { findStaleImages, type ArchiveReference } from '../cluster/containers/me
 import type { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ManifestFiles } from '../manifests/read-files.ts';
 import type { RawScenario } from './raw-scenario.ts';
+import { createGap, type Gap } from '../manifests/gap.ts';
 
 export interface Measured {
   readonly behaviours: readonly Behaviour[];
   /** The images that have changed, or cannot be checked. They concern only a simulation. */
-  readonly gaps: readonly string[];
+  readonly gaps: readonly Gap[];
   readonly notices: readonly string[];
 }
 
@@ -46,7 +47,7 @@ export function readMeasured(
     const { stale, notices } = findStaleImages(behaviours, catalog.versions, { readFile, path, archives });
     return ok({
       behaviours,
-      gaps: stale.map((one) => `${file}: ${one.text}`),
+      gaps: stale.map(({ subject, cause, remedy }) => createGap({ location: file, subject, cause, remedy })),
       notices: notices.map((notice) => `${file}: ${notice}`),
     });
   } catch (error) {

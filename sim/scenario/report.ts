@@ -9,7 +9,7 @@ import { ExtensionError } from './extensions/adapters.ts';
 import { GuestError } from '../cluster/guests/guest-error.ts';
 import type { GuestReport } from '../cluster/guests/guest-report.ts';
 import type { ItemEffect } from './effects.ts';
-import type { Gap } from './gaps.ts';
+import type { Gap } from '../manifests/gap.ts';
 import type { Election } from './metrics/election-meter.ts';
 import type { Metrics } from './metrics/metric.ts';
 import type { ChainLink } from './chain/link.ts';
@@ -25,6 +25,8 @@ export type CheckerOutcome = 'held' | 'violated' | 'not-exercised';
 export interface RunDifference {
   readonly name: string;
   readonly text: string;
+  /** Set for an entry of `expect.accept` that matches no gap. */
+  readonly isUnused?: true;
 }
 
 /** A key that the scenario omits, and on whose default the verdict depends (run-defaults.ts). */
@@ -43,7 +45,7 @@ export interface SimulationReport extends ApplicationReport {
   readonly verdict: 'passed' | 'failed';
   /** Why a run without violations has not tested what it should. It is then shown as incomplete. */
   readonly untested?: readonly string[];
-  /** The entries of `untested` with their names. */
+  /** The entries of `untested` with their IDs. */
   readonly gaps?: readonly Gap[];
   readonly differences?: readonly RunDifference[];
   readonly defaults?: readonly RunDefault[];

@@ -19,7 +19,7 @@ import type { ApplicationReport } from '../cluster/service-report.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Host } from '../engine/host.ts';
 import { nodeAutoscalers } from '../cluster/pools/pod-rules.ts';
-import { gapOf, type Gap } from './gaps.ts';
+import { remedyField, type Gap } from '../manifests/gap.ts';
 import type { RunDifference } from './report.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -76,10 +76,15 @@ export function differencesAndGaps(run: FinishedRun): {
   });
   const hiding = found.filter(({ name }) => hidingDifferences.has(name));
   const gaps = [
-    ...[...scenario.gaps, ...(scenario.measuredGaps ?? []), ...state.gaps].map((text) =>
-      gapOf(text, scenario.file),
-    ),
-    ...hiding.map(({ name, text }) => ({ name, text: `${name}: ${text}` })),
+    ...scenario.gaps,
+    ...(scenario.measuredGaps ?? []),
+    ...state.gaps,
+    ...hiding.map(({ name, text }) => ({
+      id: name,
+      subject: name,
+      text: `${name}: ${text}`,
+      ...remedyField(text),
+    })),
   ];
   return { differences: found, gaps };
 }

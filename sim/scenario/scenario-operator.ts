@@ -109,9 +109,9 @@ export class ScenarioOperator {
     const { world, cluster } = this.#options;
     if (millis === undefined) return;
     if (world.atlas.damaged.size > 0 || cluster.store.hosts.length < 3)
-      return void this.#options.state.gaps.add(
-        `expect.${checker} needs at least three store members, all undamaged`,
-      );
+      return void this.#options.state.gaps.add({
+        subject: `expect.${checker} needs at least three store members, all undamaged`,
+      });
     healAllMembers(world, cluster.store);
     const message = await check(platform, world, cluster.store, millis);
     if (message !== undefined) this.livenessViolation ??= { checker, atMillis: world.now, message };

@@ -26,6 +26,7 @@ import type { RawCluster } from './cluster-settings.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { ServerTuning } from '../cluster/server-host.ts';
 import type { DumpedCluster } from './dump/read-dumped-cluster.ts';
+import type { Gap } from '../manifests/gap.ts';
 
 /** Where a scenario can run: in simulation, or on real processes on the local machine. */
 export const modes = ['sim', 'real'] as const;
@@ -57,9 +58,9 @@ export interface Scenario {
   /** What the scenario contains that is skipped, or does not take effect as it would on a real cluster. */
   readonly notices: readonly string[];
   /** What the scenario asks for that is not simulated. Each gap makes a run incomplete. */
-  readonly gaps: readonly string[];
+  readonly gaps: readonly Gap[];
   /** The gap that the loss of each add-on causes, by `workloadId`. */
-  readonly addOnGaps?: ReadonlyMap<string, string>;
+  readonly addOnGaps?: ReadonlyMap<string, Gap>;
   /** Returns the line of a value in the file, or of its key `key`. */
   lineAt(path: YamlPath, key?: string): number;
   readonly extensions: Extensions;
@@ -77,7 +78,7 @@ export interface Scenario {
   /** The second run of a pair, and what its patch changed. */
   readonly remedy?: { readonly scenario: Scenario; readonly changes: readonly string[] } | undefined;
   /** Why measured behaviours may not describe the images. A real run does not use those behaviours. */
-  readonly measuredGaps?: readonly string[];
+  readonly measuredGaps?: readonly Gap[];
   /** Set in the second run of a pair, where behaviours need not take effect. */
   readonly isRemedy?: boolean;
   /** The NodePools of Karpenter that are not applied, because `objects` lacks their definition. */

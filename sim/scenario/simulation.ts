@@ -480,11 +480,7 @@ class Simulation {
     const reaction = must(this.#reaction);
     if (!this.#settlePhase.isOver || !reaction.isOver(this.world.now, finishedAtMillis)) return false;
     this.#reactedAtMillis = this.world.now;
-    const { file, lineAt } = this.#scenario;
-    for (const subject of reaction.unfinished)
-      this.#bus.state.gaps.add(
-        `${file}:${lineAt(['duration'])}: the run ended before ${subject}; increase \`duration\``,
-      );
+    for (const gap of reaction.unfinished) this.#bus.state.gaps.add(gap);
     return true;
   }
 

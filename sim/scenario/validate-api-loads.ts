@@ -23,9 +23,10 @@ export function validateApiLoads(
     names.push(name);
     const measuresOtherSteps = hasOtherSteps && bounded.has(name);
     if (list !== undefined && cluster['api-server'] === undefined && !measuresOtherSteps)
-      scope.catalog.gaps.add(
-        `api-load ${name}: its lists cost the API server nothing; set \`api-server\` in cluster`,
-      );
+      scope.catalog.gaps.add({
+        subject: `api-load ${name}: its lists cost the API server nothing`,
+        remedy: 'set `api-server` in cluster',
+      });
     const problem = labels && validateLabels({ labels }, scope);
     if (problem !== undefined) report([...path, 'per-pod'], `: ${problem}`);
   }

@@ -91,7 +91,7 @@ echo '${JSON.stringify(scenario)}' >shop.yaml; echo '[]' >own.yaml`);
       'echo new >app/www/index.html; rm app.tar; drydock image build app --tag app:1 --output app.tar',
     );
     expect((await json('shop.yaml')).gaps).toMatchObject([
-      { name: 'the measured behaviours of image app:1 are stale' },
+      { id: 'the measured behaviours of image app:1 are stale' },
     ]);
     expect(await staleIn()).toMatchObject([{ isGap: true }]);
   }, 400_000);

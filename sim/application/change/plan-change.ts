@@ -9,7 +9,7 @@ import { releaseKeyOf } from '../../manifests/manifest.ts';
 import { deploysPods } from '../../manifests/translations.ts';
 import { faultKinds } from '../application.ts';
 import type { Baseline } from '../findings/baseline.ts';
-import type { Untested } from '../findings/coverage.ts';
+import { testGap } from '../findings/coverage.ts';
 import { culpritLabel, findingId } from '../findings/finding.ts';
 import type { PlannedGroup } from '../groups/plan-groups.ts';
 import { inputCauses } from '../input-checks/input-causes.ts';
@@ -33,12 +33,10 @@ import { brokenReferences } from './references.ts';
 import { riskyChanges } from './risks.ts';
 import { changedObjects, changedParts, isUnderstood, routeKinds } from './unjudged.ts';
 
-const nothingRendered: Untested = {
-  topic: 'everything',
+const nothingRendered = testGap('everything', {
   id: 'untested/rendering',
-  text: 'Nothing could be rendered, so nothing was tested.',
-  isGap: true,
-};
+  subject: 'Nothing could be rendered, so nothing was tested',
+});
 
 export interface Planned {
   readonly groups: readonly PlannedGroup[];
@@ -115,12 +113,9 @@ export function withChange(
     worse.add(id);
   const { findings, untested } = withExisting(rest, {
     findings: readerFindings(old.report, undefined, isComplete).filter(({ id }) => !worse.has(id)),
-    untested: old.unsimulated.map((one) => ({
-      id: findingId('untested', one),
-      topic: 'workload',
-      text: '',
-      isGap: true,
-    })),
+    untested: old.unsimulated.map((one) =>
+      testGap('workload', { id: findingId('untested', one), subject: one.name }),
+    ),
   });
   const fresh = [...broken, ...findings.filter(({ isExisting }) => isExisting !== true)];
   // An error already names a part whose build fails.

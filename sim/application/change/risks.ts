@@ -11,7 +11,7 @@ import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { namespaceOf, type Manifest } from '../../manifests/manifest.ts';
 import { specOf, workloadsOf, type Workload } from '../../manifests/workloads.ts';
 import { containerFactsOf, podOf, servicesIn, type ContainerFacts } from '../container-facts.ts';
-import type { Untested } from '../findings/coverage.ts';
+import { testGap, type TestGap } from '../findings/coverage.ts';
 import { findingId } from '../findings/finding.ts';
 import { workloadLabel } from '../findings/workload-coverage.ts';
 
@@ -21,7 +21,7 @@ export function* riskyChanges(
   now: Manifests,
   before: Manifests,
   behaviours: readonly Behaviour[],
-): Iterable<Untested> {
+): Iterable<TestGap> {
   yield* removedPorts(now, before);
   const oldWorkloads = workloadsOf(before);
   const isOutside = ({ ipBlock, namespaceSelector, podSelector }: PolicyPeer): boolean =>
@@ -32,12 +32,12 @@ export function* riskyChanges(
     const label = workloadLabel(workload);
     const old = oldWorkloads.find((one) => workloadLabel(one) === label);
     if (old === undefined) continue;
-    const gap = (detail: string, text: string): Untested => ({
-      topic: 'change',
-      id: `${findingId('untested', subjectOf(workload.manifest).culprit)}/${detail}`,
-      text: `${text} (${workload.manifest.location}); check that this is intended.`,
-      isGap: true,
-    });
+    const gap = (detail: string, text: string): TestGap =>
+      testGap('change', {
+        id: `${findingId('untested', subjectOf(workload.manifest).culprit)}/${detail}`,
+        subject: `${text} (${workload.manifest.location})`,
+        remedy: 'check that this is intended',
+      });
     const peers = clientsOf(workload, now);
     const lost = clientsOf(old, before).find(
       (one) => isOutside(one) && !peers.some((peer) => covers(peer, one)),
@@ -73,19 +73,18 @@ export function* riskyChanges(
 }
 
 /** The clients of a run follow a Service to its new port, but real ones may keep the old number. */
-function* removedPorts(now: Manifests, before: Manifests): Iterable<Untested> {
+function* removedPorts(now: Manifests, before: Manifests): Iterable<TestGap> {
   const old = new Map(servicesIn(before).map((one) => [serviceKey(one), one.spec.ports ?? []]));
   for (const service of servicesIn(now)) {
     const key = serviceKey(service);
     const kept = new Set(service.spec.ports?.map(({ port }) => port));
     for (const port of new Set(old.get(key)?.map((one) => one.port)))
       if (!kept.has(port))
-        yield {
-          topic: 'change',
+        yield testGap('change', {
           id: `untested/Service/${key}/port-${port}`,
-          text: `Service ${key} no longer has port ${port}; check that no client outside the manifests uses it.`,
-          isGap: true,
-        };
+          subject: `Service ${key} no longer has port ${port}`,
+          remedy: 'check that no client outside the manifests uses it',
+        });
   }
 }
 

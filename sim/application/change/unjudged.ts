@@ -4,7 +4,7 @@ import { equalJson } from '../../../src/api/formats/json.ts';
 import { fieldAt } from '../../manifests/fields.ts';
 import { isGatewayObject } from '../../manifests/gateway-api.ts';
 import { releaseKeyOf, type Unsimulated } from '../../manifests/manifest.ts';
-import type { Untested } from '../findings/coverage.ts';
+import { testGap, type Untested } from '../findings/coverage.ts';
 import { culpritLabel, findingId } from '../findings/finding.ts';
 import {
   differencesOf,
@@ -60,13 +60,12 @@ export function changedParts(
     const label = /^(?:File|Directory|Chart|Resource)$/.test(part.kind)
       ? `${part.kind} ${part.name}`
       : culpritLabel(part);
-    return {
-      topic: 'change',
+    return testGap('change', {
       id: findingId('untested', part),
       ...((files.length === 0 || part.isMinor === true) && { isMinor: true as const }),
-      text: `The change modifies ${label} (${names || part.location}${more > 0 ? ` and ${more} more` : ''}), which is not simulated, because ${part.reason}.`,
-      isGap: true,
-    };
+      subject: `The change modifies ${label} (${names || part.location}${more > 0 ? ` and ${more} more` : ''}), which is not simulated`,
+      cause: part.reason,
+    });
   });
 }
 
@@ -86,13 +85,12 @@ export function changedObjects(change: Comparison): readonly Untested[] {
       (policyKinds.test(item.kind)
         ? remains && namespaces.has(item.namespace)
         : routeKinds.test(item.kind) && verb === 'modifies');
-    return {
-      topic: 'change',
+    return testGap('change', {
       id: findingId('untested', item),
       ...(!isMajor && { isMinor: true as const }),
-      text: `The change ${verb} ${label}${item.location && ` (${item.location})`}, whose effect is not simulated; review it, or try it on a test cluster.`,
-      isGap: true,
-    };
+      subject: `The change ${verb} ${label}${item.location && ` (${item.location})`}, whose effect is not simulated`,
+      remedy: 'review it, or try it on a test cluster',
+    });
   });
 }
 

@@ -15,31 +15,44 @@ import type { TestPlan } from '../plan-application.ts';
 import { downtimes } from '../trial-steps.ts';
 import { findingId } from './finding.ts';
 import { unreadGaps } from './unread-gaps.ts';
+import { createGap, type Gap, type GapParts } from '../../manifests/gap.ts';
 
-export interface Untested {
-  readonly topic:
-    | 'everything'
-    | 'workload'
-    | 'idle'
-    | 'service'
-    | 'step'
-    | 'fault'
-    | 'skipped'
-    | 'object'
-    | 'change'
-    | 'finding'
-    | 'traffic'
-    | 'control-plane';
-  readonly text: string;
-  /** Whether the test set out to cover this, and is therefore incomplete. */
-  readonly isGap: boolean;
-  /** Every gap has an ID, by which a baseline accepts it. It does not depend on seeds or lines. */
-  readonly id?: string;
-  /** Set for a gap that `--fail-on-gaps major` allows. */
-  readonly isMinor?: true;
+type Topic =
+  | 'everything'
+  | 'workload'
+  | 'idle'
+  | 'service'
+  | 'step'
+  | 'fault'
+  | 'skipped'
+  | 'object'
+  | 'change'
+  | 'finding'
+  | 'traffic'
+  | 'control-plane';
+
+/** Something that the test set out to cover, and whose absence makes it incomplete. */
+export interface TestGap extends Gap {
+  readonly topic: Topic;
+  readonly isGap: true;
   readonly isAccepted?: true;
   /** Set if it is accepted because the version of `--since` has it too. */
   readonly isExisting?: true;
+}
+
+/** Something that the test has left out, but did not set out to cover. */
+interface Omission extends Partial<Record<'id' | 'isMinor' | 'isAccepted' | 'isExisting', never>> {
+  readonly topic: Topic;
+  readonly isGap: false;
+  readonly text: string;
+}
+
+export type Untested = TestGap | Omission;
+
+/** Returns a gap whose text is a sentence. */
+export function testGap(topic: Topic, parts: GapParts & Pick<Gap, 'id'>): TestGap {
+  const gap = createGap(parts);
+  return { topic, ...gap, text: `${gap.text}.`, isGap: true };
 }
 
 /** What the runs achieved. */
@@ -102,22 +115,22 @@ export function untestedOf(
   const applicable = settings.faults.filter((kind) => !skipped.some(({ fault }) => fault === kind));
   const omitted = applicable.filter((kind) => reach.faults[kind] === undefined);
   const losesHosts = applicable.includes('node-loss') || applicable.includes('zone-loss');
-  const entries = (topic: Untested['topic'], texts: readonly (string | false)[]) =>
+  const entries = (topic: Topic, texts: readonly (string | false)[]): readonly Untested[] =>
     texts.flatMap((text) => (text === false ? [] : { topic, text, isGap: false }));
   const { hasStarted, hasMeasured } = reach;
   // Findings and the gaps of the workloads cover a failed start, and a Service that never answered.
   return [
     ...entries('everything', [!hasStarted && 'The test stopped, because the application did not start.']),
     ...(hasStarted && omitted.length === applicable.length
-      ? [minorGap('everything', 'faults', 'No fault that can affect the application was injected.')]
+      ? [minorGap('everything', 'faults', 'No fault that can affect the application was injected')]
       : []),
     ...(hasStarted && !hasMeasured
-      ? [minorGap('everything', 'measurements', 'No Service, workload or CronJob was measured.')]
+      ? [minorGap('everything', 'measurements', 'No Service, workload or CronJob was measured')]
       : []),
     ...reach.services.flatMap(({ service, verdict, reason }) =>
       verdict === 'not-tested' &&
       !services.some((one) => targetLabel(one) === service && one.role === 'metrics')
-        ? minorGap('service', `Service/${service}`, `Service ${service}: ${reason}.`)
+        ? minorGap('service', `Service/${service}`, `Service ${service}: ${reason}`)
         : entries('service', [
             `Service ${service}: ${verdict === 'failed' ? 'it never answered, which hides its other faults' : reason}.`,
           ]),
@@ -128,7 +141,8 @@ export function untestedOf(
         minorGap(
           'traffic',
           `${workloadId(workload.manifest.object)}/late-behaviour`,
-          `No run waited for what container ${container.name} does after ${onsetMinutesMax} minutes; test that in a scenario.`,
+          `No run waited for what container ${container.name} does after ${onsetMinutesMax} minutes`,
+          'test that in a scenario',
         ),
       ),
     ...entries('fault', [
@@ -143,12 +157,7 @@ export function untestedOf(
       skipped.map(({ fault, reason }) => `Skipped ${fault}: ${reason}.`),
     ),
     ...skippedObjects(notes),
-    ...unreadGaps(manifests, services).map((gap): Untested => ({
-      topic: 'object',
-      ...gap,
-      isGap: true,
-      isMinor: true,
-    })),
+    ...unreadGaps(manifests, services).map((gap) => testGap('object', gap)),
     ...entries('traffic', reach.traffic),
     ...entries('control-plane', [
       settings.controlPlane === 'lean' &&
@@ -159,8 +168,8 @@ export function untestedOf(
   ];
 }
 
-function minorGap(topic: Untested['topic'], name: string, text: string): Untested {
-  return { topic, id: `untested/${name}`, text, isGap: true, isMinor: true };
+function minorGap(topic: Topic, name: string, subject: string, remedy?: string): Untested {
+  return testGap(topic, { id: `untested/${name}`, subject, remedy, isMinor: true });
 }
 
 function skippedObjects(notes: readonly ObjectNote[]): readonly Untested[] {
@@ -186,6 +195,7 @@ export function objectGaps(
     return {
       topic: 'object',
       id: findingId('untested', nameIn(namespace, kind, name)),
+      subject: note.object,
       text: noteText(note),
       isGap: true,
       isMinor: true,

@@ -1,7 +1,7 @@
 /** Turns the warnings that may stand for a failure into gaps, because the test could not decide them. */
 
 import { hasTrait, type CauseName } from '../../cluster/causes/table.ts';
-import type { Untested } from './coverage.ts';
+import { testGap, type Untested } from './coverage.ts';
 import { culpritLabel, findingId, type Finding } from './finding.ts';
 
 /** If the manifests suggest one of these failures, the runs still assume that it does not happen. */
@@ -26,12 +26,19 @@ export function undecidedGaps(findings: readonly Finding[]): readonly Untested[]
     if (severity !== 'warning' || (!isSuspected && cause !== 'unknown')) return [];
     const subject = culprit === undefined ? 'the application' : culpritLabel(culprit);
     return {
-      topic: 'finding',
-      id: `${findingId('untested', culprit)}/${cause}`,
-      text: isSuspected
-        ? `The test could not decide whether ${subject} works, because of the warning ${cause}; correct the manifest, or state the fact in --behaviours.`
-        : `Requests to ${subject} failed for an unknown cause; inspect the run with its replay command.`,
-      isGap: true,
+      ...testGap('finding', {
+        id: `${findingId('untested', culprit)}/${cause}`,
+        ...(isSuspected
+          ? {
+              subject: `The test could not decide whether ${subject} works`,
+              cause: `of the warning ${cause}`,
+              remedy: 'correct the manifest, or state the fact in --behaviours',
+            }
+          : {
+              subject: `Requests to ${subject} failed for an unknown cause`,
+              remedy: 'inspect the run with its replay command',
+            }),
+      }),
       ...(isAccepted && { isAccepted }),
       ...(isExisting && { isExisting }),
     };

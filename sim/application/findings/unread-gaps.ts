@@ -11,11 +11,12 @@ import { specOf } from '../../manifests/workloads.ts';
 import { unreadAnnotations, unreadFields } from '../../scenario/model-gaps/simulated-fields.ts';
 import { nameIn } from '../change/inventory.ts';
 import { culpritLabel, findingId } from './finding.ts';
+import type { GapParts } from '../../manifests/gap.ts';
 
 export function unreadGaps(
   manifests: readonly Manifest[],
   targets: readonly ServiceTarget[],
-): readonly { readonly id: string; readonly text: string }[] {
+): readonly (GapParts & { readonly id: string })[] {
   const targetOf = (namespace: string | undefined, name: string | undefined): ServiceTarget | undefined =>
     targets.find((one) => one.name === name && (one.namespace ?? 'default') === namespace);
   const routes = manifests.filter(({ object }) =>
@@ -42,7 +43,11 @@ export function unreadGaps(
     if (fields.length === 0) return [];
     const { kind, metadata } = manifest.translatedFrom ?? manifest.object;
     const name = nameIn(namespaceOf(manifest), kind, metadata.name ?? '');
-    const text = `${culpritLabel(name)} sets ${fields.join(', ')}, which no run simulates; state the effect with --behaviours, or test it in a scenario with --real.`;
-    return { id: findingId('untested', name), text };
+    return {
+      id: findingId('untested', name),
+      subject: `${culpritLabel(name)} sets ${fields.join(', ')}, which no run simulates`,
+      remedy: 'state the effect with --behaviours, or test it in a scenario with --real',
+      isMinor: true,
+    };
   });
 }

@@ -9,8 +9,9 @@ import type { FaultKind } from '../application.ts';
 import { servicesIn } from '../container-facts.ts';
 import { isLongRunning } from '../exposure.ts';
 import type { TestPlan } from '../plan-application.ts';
-import type { Untested } from './coverage.ts';
+import { testGap, type TestGap, type Untested } from './coverage.ts';
 import { culpritLabel, type Finding } from './finding.ts';
+import { remedyField } from '../../manifests/gap.ts';
 
 /** The workloads of an input, as `Kind/namespace/name`. */
 export interface Coverage {
@@ -56,8 +57,9 @@ export function isOfCopy({ culprit }: Pick<Finding, 'culprit'>, copies: Readonly
 }
 
 /** `id` is `Kind/namespace/name`, and `reason` is a clause. */
-export function workloadGap(id: string, location: string, reason: string): Untested {
-  return { topic: 'workload', id: `untested/${id}`, text: `${id} (${location}): ${reason}.`, isGap: true };
+export function workloadGap(id: string, location: string, reason: string): TestGap {
+  const text = `${id} (${location}): ${reason}.`;
+  return { topic: 'workload', id: `untested/${id}`, subject: id, text, ...remedyField(reason), isGap: true };
 }
 
 export function coverageOf(
@@ -121,10 +123,10 @@ function whyNotRun({ replicas, manifest }: Workload): string {
 /** Jobs and idle workloads are gaps only if the input has no others, because nothing has been tested then. */
 export function idleNotes({ tested, untested, jobs, idle }: Coverage): readonly Untested[] {
   const isGap = tested.length + untested.length === 0;
-  return [...jobs, ...idle].map((id) => ({
-    topic: 'idle',
-    ...(isGap && { id: `untested/${id}` }),
-    text: `${id} has no lasting pod that a fault could reach.`,
-    isGap,
-  }));
+  return [...jobs, ...idle].map((id) => {
+    const subject = `${id} has no lasting pod that a fault could reach`;
+    return isGap
+      ? testGap('idle', { id: `untested/${id}`, subject })
+      : { topic: 'idle', text: `${subject}.`, isGap };
+  });
 }

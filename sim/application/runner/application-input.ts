@@ -8,7 +8,7 @@ import { confine, readConfinedInput } from '../../../src/host/files/confined-fil
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { findStaleImages } from '../../cluster/containers/measured-images.ts';
-import type { Untested } from '../findings/coverage.ts';
+import { testGap, type Untested } from '../findings/coverage.ts';
 import { parseBehaviours } from '../../scenario/parse-behaviours.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { Manifest, Unsimulated } from '../../manifests/manifest.ts';
@@ -211,12 +211,9 @@ export function checkMeasured(
     const evidence = { readFile: fileReader(process.cwd()), path, archives: [] };
     const { stale, notices } = findStaleImages(behaviours, catalog.versions, evidence);
     return {
-      gaps: stale.map(({ image, text }) => ({
-        topic: 'object',
-        id: `untested/measured/${image}`,
-        text: `${path}: ${text}.`,
-        isGap: true,
-      })),
+      gaps: stale.map(({ image, ...parts }) =>
+        testGap('object', { id: `untested/measured/${image}`, location: path, ...parts }),
+      ),
       notices: notices.map((notice) => `${path}: ${notice}`),
     };
   } catch (error) {

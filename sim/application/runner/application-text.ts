@@ -68,7 +68,7 @@ export function renderTest(raw: TestReport, details = false): string {
       ...section(
         'Not tested:',
         noteLines(
-          report.untested.filter((one) => !gaps.includes(one)),
+          report.untested.filter((one) => !one.isGap || !gaps.includes(one)),
           details,
         ),
       ),

@@ -247,9 +247,11 @@ export class OutsidePath {
         this.#keptUntil.set(node, Infinity);
       else if (this.#usesNodes(service)) this.#keptUntil.set(node, fault.firstMillis + checkMillis);
       else if (checkMillis > 0 && !isLocal)
-        state.gaps.add(
-          `the \`health-check\` of ${targetLabel(this.#target)} has no effect, because its load balancer sends requests only to the nodes of pods; use \`delay\``,
-        );
+        state.gaps.add({
+          subject: `the \`health-check\` of ${targetLabel(this.#target)} has no effect`,
+          cause: 'its load balancer sends requests only to the nodes of pods',
+          remedy: 'use `delay`',
+        });
     }
   }
 
@@ -306,9 +308,10 @@ export class OutsidePath {
     const { state } = this.#evidence;
     const label = targetLabel(this.#target);
     for (const other of this.#urls.slice(1).filter((one) => bestRules(rules, one).length === 0))
-      state.gaps.add(
-        `${urlText(other)} lost its route, but the client of ${label} requests ${urlText(url)}; add a client with its \`host\` and \`path\``,
-      );
+      state.gaps.add({
+        subject: `${urlText(other)} lost its route, but the client of ${label} requests ${urlText(url)}`,
+        remedy: 'add a client with its `host` and `path`',
+      });
     const reached = bestRules(
       rules.filter(({ entrance }) => entrance === url.entrance),
       url,
@@ -325,9 +328,10 @@ export class OutsidePath {
     const { route, backends } = rule;
     const title = `${route.kind} ${route.metadata.name}`;
     if (hasAnswered && rule.entrance !== (url.entrance ?? rule.entrance))
-      state.gaps.add(
-        `${title} serves ${urlText(url)} at another Gateway or port than the client of ${label} has used, and DNS is not simulated; accept this gap if the clients follow, or run with \`--real\``,
-      );
+      state.gaps.add({
+        subject: `${title} serves ${urlText(url)} at another Gateway or port than the client of ${label} has used, and DNS is not simulated`,
+        remedy: 'accept this gap if the clients follow, or run with `--real`',
+      });
     // The unread field is a gap, so requests go on as before.
     if (backends.length === 0)
       return rule.isOpaque ? undefined : closed(route, `${title} has no backend for ${urlText(url)}`);
@@ -525,15 +529,17 @@ export class OutsidePath {
     const [label, { via, controller }] = [targetLabel(this.#target), this.#target];
     const isRouted = this.url !== undefined || (via === 'load-balancer' && this.#exposed.size > 0);
     if (!isRouted && listRoutes(state).length > 0)
-      state.gaps.add(
-        `no Ingress or route leads to Service ${label}, although its client is outside; add a rule for it`,
-      );
+      state.gaps.add({
+        subject: `no Ingress or route leads to Service ${label}, although its client is outside`,
+        remedy: 'add a rule for it',
+      });
     const proxy = this.#controller?.workload;
     const { affected } = this.#candidates;
     if (proxy === undefined && affected.length > 0)
-      state.gaps.add(
-        `the ingress controller of ${label} was not recognized, so the state of ${affected.join(' and ')} did not affect its requests; name yours with \`controller\`, or set \`controller: none\``,
-      );
+      state.gaps.add({
+        subject: `the ingress controller of ${label} was not recognized, so the state of ${affected.join(' and ')} did not affect its requests`,
+        remedy: 'name yours with `controller`, or set `controller: none`',
+      });
     return [
       !isRouted &&
         `assumed that ${via === 'ingress' ? 'an Ingress' : 'a load balancer'} leads to ${label}, because the input has none`,

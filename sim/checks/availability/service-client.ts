@@ -206,8 +206,8 @@ export class ServiceClient {
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
     if (report.status !== 'measured') return report;
-    const gap = this.sender?.gap(network.world.now);
-    if (gap !== undefined) state.gaps.add(`the rate of ${report.service} ${gap}`);
+    const gap = this.sender?.gap(report.service, network.world.now);
+    if (gap !== undefined) state.gaps.add(gap);
     return { ...report, ...this.sender?.measurement(report.requests) };
   }
 
@@ -316,9 +316,9 @@ export class ServiceClient {
         .selectedBy(service)
         .map(({ pod }) => pod.spec.containers[0]!.image.replace(/[:@][^/]*$/, ''));
     if (imagesOf(next).some((image) => imagesOf(this.#service!).includes(image))) return;
-    this.#context.state.gaps.add(
-      `the requests for ${targetLabel(this.#target)} went to Service ${next.metadata.name}, which runs another image, so its responses prove nothing`,
-    );
+    this.#context.state.gaps.add({
+      subject: `the requests for ${targetLabel(this.#target)} went to Service ${next.metadata.name}, which runs another image, so its responses prove nothing`,
+    });
   }
 
   /** Selects the sender and the endpoint of a request, or returns why it does not get that far. */

@@ -19,6 +19,7 @@ import { secondsText } from '../../engine/core/seconds-text.ts';
 import type { ClientDemand } from './client-rate.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 import { LoadRecorder } from './load-series.ts';
+import type { GapParts } from '../../manifests/gap.ts';
 
 /** The requests that were sent in one interval. `Route` is what the client needs to explain a failure. */
 export interface Interval<Route> {
@@ -191,16 +192,25 @@ export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   }
 
   /** Returns why a stated rate has not tested anything, or only in part. */
-  gap(nowMillis: number): string | undefined {
+  gap(service: string, nowMillis: number): GapParts | undefined {
     if (this.#rate === undefined) return undefined;
     const { startMillis = nowMillis } = this;
     const second = this.#rate.demand.find(({ fromMillis }) => fromMillis > 0);
+    const rate = `the rate of ${service}`;
+    const early = (time: string): string => `${rate} changed before the application was up at ${time}`;
     if (!this.#rate.isRelative && (second?.fromMillis ?? Infinity) < startMillis)
-      return `changed before the application was up at ${secondsText(startMillis, 1)}; move its steps later`;
+      return {
+        id: early('* s'),
+        subject: early(secondsText(startMillis, 1)),
+        remedy: 'move its steps later',
+      };
     if (this.startMillis === undefined || this.lastStepMillis > nowMillis)
-      return 'had not ended when the run did; increase `duration`';
+      return { subject: `${rate} had not ended when the run did`, remedy: 'increase `duration`' };
     return this.#hasCost
       ? undefined
-      : 'reached no server whose requests cost anything; give its behaviour a cost, such as `serve: {cpu: 10ms}`';
+      : {
+          subject: `${rate} reached no server whose requests cost anything`,
+          remedy: 'give its behaviour a cost, such as `serve: {cpu: 10ms}`',
+        };
   }
 }

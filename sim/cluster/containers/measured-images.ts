@@ -18,8 +18,9 @@ export type ArchiveReference = DigestQuery['archives'][number];
 
 export interface StaleImage {
   readonly image: string;
-  /** `SUBJECT, because CAUSE; REMEDY`, where the subject names the gap. */
-  readonly text: string;
+  readonly subject: string;
+  readonly cause: string;
+  readonly remedy: string;
 }
 
 export interface ImageEvidence {
@@ -80,35 +81,31 @@ export function findStaleImages(
       ? []
       : (JSON.parse(readFile('.', { digests: query }) as string) as [string, string][]),
   );
-  const stale = new Map<string, string>();
+  const stale = new Map<string, StaleImage>();
   for (const use of uses) {
     const { image, recorded } = use;
     const digest = digests.get(image);
-    const subject = `the measured behaviours of image ${image}`;
-    if (image !== recorded.image)
-      stale.set(
+    const add = (cause: string, state = 'are stale', remedy = 'run `drydock sim measure` again'): void =>
+      void stale.set(image, {
         image,
-        `${subject} are stale, because they were measured on ${recorded.image}; run \`drydock sim measure\` again`,
-      );
+        subject: `the measured behaviours of image ${image} ${state}`,
+        cause,
+        remedy,
+      });
+    if (image !== recorded.image) add(`they were measured on ${recorded.image}`);
     else if (tagged.includes(use) && digest === undefined)
-      stale.set(
-        image,
-        `${subject} cannot be checked, because no archive or local store has the image; provide it, or pin it with a digest`,
+      add(
+        'no archive or local store has the image',
+        'cannot be checked',
+        'provide it, or pin it with a digest',
       );
-    else if (tagged.includes(use) && digest !== recorded.digest)
-      stale.set(
-        image,
-        `${subject} are stale, because its digest is now ${digest}; run \`drydock sim measure\` again`,
-      );
+    else if (tagged.includes(use) && digest !== recorded.digest) add(`its digest is now ${digest}`);
     else if (use.configuration !== (recorded.configuration ?? use.configuration))
-      stale.set(
-        image,
-        `${subject} are stale, because the command, variables or ConfigMaps of its container have changed; run \`drydock sim measure\` again`,
-      );
+      add('the command, variables or ConfigMaps of its container have changed');
   }
   const unused = entries.filter((entry) => !uses.some((use) => use.entry === entry));
   return {
-    stale: [...stale].map(([image, text]) => ({ image, text })),
+    stale: [...stale.values()],
     notices: unused.map(
       ({ workload, container, measured }) =>
         `the measured behaviour of ${workload ?? measured!.image}${container === undefined ? '' : ` (container ${container})`} matches no container`,

@@ -110,9 +110,11 @@ export class ContainerProgram implements ProgramServer, ProbedProgram {
     if (this.#servers?.protocolOf(port) !== 'http') {
       if (this.refuses(port))
         return Promise.reject(new NetworkError('ECONNREFUSED', `port ${port} is closed`));
-      this.#context.state.gaps.add(
-        `the responses of controller ${guest.spec.name} on port ${port} are not simulated, because only a node:http or node:https server, or a net/http server of a Go package, receives requests`,
-      );
+      this.#context.state.gaps.add({
+        subject: `the responses of controller ${guest.spec.name} on port ${port} are not simulated`,
+        cause:
+          'only a node:http or node:https server, or a net/http server of a Go package, receives requests',
+      });
     } else if (isServing) return this.#deliver(port, request);
     return Promise.resolve({ status: isServing ? 200 : 503, headers: {}, body: emptyBytes });
   }

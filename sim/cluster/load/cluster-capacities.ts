@@ -64,9 +64,10 @@ export class ClusterCapacities {
     const claim = state.get(persistentVolumeClaims, pod.metadata.namespace, name);
     const volume = state.get(persistentVolumes, undefined, claim?.spec.volumeName ?? '');
     if (claim === undefined || volume === undefined) {
-      state.gaps.add(
-        `container ${container.name} of ${objectLabel(workloadOf(pod, state))} uses \`volume\`, but mounts no writable claim; mount one, or use \`disk\``,
-      );
+      state.gaps.add({
+        subject: `container ${container.name} of ${objectLabel(workloadOf(pod, state))} uses \`volume\`, but mounts no writable claim`,
+        remedy: 'mount one, or use `disk`',
+      });
       return undefined;
     }
     // Only a CSI driver expands a volume. The API server rejects a larger request unless the class allows it.

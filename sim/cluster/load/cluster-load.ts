@@ -135,9 +135,10 @@ export class ClusterLoad {
       const isStarved = load !== undefined && Math.max(load.recent.speed, load.speed) < speedMin;
       const isProbed = (container.livenessProbe ?? container.readinessProbe) !== undefined;
       if (hasClients === true ? isStarved || isNodeFull : isStarved && isProbed)
-        state.gaps.add(
-          `${objectLabel(workloadOf(pod, state))} ${isNodeFull ? 'ran on a node without spare CPU' : 'wanted more CPU than its limit'}, but its requests and probes cost nothing; give its behaviour a cost, such as \`serve: {cpu: 10ms}\``,
-        );
+        state.gaps.add({
+          subject: `${objectLabel(workloadOf(pod, state))} ${isNodeFull ? 'ran on a node without spare CPU' : 'wanted more CPU than its limit'}, but its requests and probes cost nothing`,
+          remedy: 'give its behaviour a cost, such as `serve: {cpu: 10ms}`',
+        });
     }
   }
 }

@@ -8,6 +8,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { parseDurationMillis } from '../../../src/base/duration.ts';
 import { nodeAutoscalers } from './pod-rules.ts';
 import type { AutoscalerSettings, Decision, Unread } from './settings.ts';
+import { createGap } from '../../manifests/gap.ts';
 
 type Changes = Partial<AutoscalerSettings>;
 /** Returns undefined for a value that is not simulated. */
@@ -122,10 +123,17 @@ export function readFlags(pod: Pod, owner: string, pools: readonly string[]): Fl
     else if (changes !== undefined) Object.assign(settings, changes);
     else
       unread.push({
-        text:
+        gap: createGap(
           name === 'nodes'
-            ? `the flag --nodes of ${owner} names no pool; give a pool the name of its group`
-            : `the flag --${name} of ${owner} is not simulated; remove it with a patch, and state its effect in \`cluster.pools\` or in \`pool\` steps`,
+            ? {
+                subject: `the flag --nodes of ${owner} names no pool`,
+                remedy: 'give a pool the name of its group',
+              }
+            : {
+                subject: `the flag --${name} of ${owner} is not simulated`,
+                remedy: 'remove it with a patch, and state its effect in `cluster.pools` or in `pool` steps',
+              },
+        ),
         decisions: decisionsOf(name),
       });
   }

@@ -9,6 +9,7 @@ import { readFlags } from './autoscaler-flags.ts';
 import { karpenterPools, readKarpenterPool } from './karpenter-pool.ts';
 import type { NodePool } from './pool.ts';
 import { clusterAutoscalerDefaults, karpenterDefaults, unnamedDefaults, type Unread } from './settings.ts';
+import { createGap } from '../../manifests/gap.ts';
 
 /**
  * Returns the flags and fields that are not simulated. `own` are the running pods of autoscalers, and `skipped` the
@@ -31,7 +32,10 @@ export function configurePools(
     ...objects
       .filter((one) => !names.includes(nameOf(one)))
       .map(({ metadata }) => ({
-        text: `NodePool ${metadata.name} matches no pool; give a pool its name`,
+        gap: createGap({
+          subject: `NodePool ${metadata.name} matches no pool`,
+          remedy: 'give a pool its name',
+        }),
         decisions: ['growth', 'removal'] as const,
       })),
   ];

@@ -10,6 +10,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import { parseQuantity, quantityMilliValue } from '../../../src/api/formats/quantity.ts';
 import { parseDurationMillis } from '../../../src/base/duration.ts';
 import { validationMillis, type AutoscalerSettings, type Decision, type Unread } from './settings.ts';
+import { createGap } from '../../manifests/gap.ts';
 
 export const karpenterPools = { group: 'karpenter.sh', kind: 'NodePool' };
 
@@ -112,8 +113,8 @@ export function readKarpenterPool(
       decisions,
       remedy = 'remove it with a patch, and state its effect in `cluster.pools` or in `pool` steps',
     } = field ?? {};
-    const text = `spec.${path} of NodePool ${object!.metadata.name} is not simulated; ${remedy}`;
-    unread.push({ text, ...(decisions && { decisions }) });
+    const subject = `spec.${path} of NodePool ${object!.metadata.name} is not simulated`;
+    unread.push({ gap: createGap({ subject, remedy }), ...(decisions && { decisions }) });
   };
   for (const [key, value] of Object.entries(mapOf(mapOf(object)['spec']))) visit(key, value);
   return { settings, unread };

@@ -108,8 +108,8 @@ export class NodeAutoscaler {
         ({ machines, limits, settings }) => settings.removesNodes && machines.size > limits.min,
       ),
     };
-    for (const { text, decisions } of unread)
-      if (decisions?.some((one) => isDue[one]) ?? true) state.gaps.add(text);
+    for (const { gap, decisions } of unread)
+      if (decisions?.some((one) => isDue[one]) ?? true) state.gaps.add(gap);
     for (const pool of pools) this.#giveUpOnLateMachines(pool);
     for (const pool of pools) this.#order(pool, pool.limits.min - pool.machines.size);
     if (this.#hasTooManyUnreadyNodes())
@@ -260,7 +260,11 @@ export class NodeAutoscaler {
     if (count < wanted) pool.blockedAtMillis = world.now;
     if (count <= 0) return;
     if (cluster.pools.reduce((sum, { totals }) => sum + totals.ordered, count) > hostsMax)
-      return void state.gaps.add(`the node pools needed more than ${hostsMax} machines; shorten the run`);
+      return void state.gaps.add({
+        id: 'the node pools needed more than * machines',
+        subject: `the node pools needed more than ${hostsMax} machines`,
+        remedy: 'shorten the run',
+      });
     this.#explain(
       `Pool ${pool.spec.name}`,
       `adds ${count === 1 ? 'a node' : `${count} nodes`}, with a boot time of ${pool.limits.bootMillis / 1000} s`,

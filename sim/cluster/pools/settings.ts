@@ -1,5 +1,7 @@
 /** The settings on which a node autoscaler's decisions depend, with the defaults of the two that are simulated. */
 
+import type { Gap } from '../../manifests/gap.ts';
+
 export interface AutoscalerSettings {
   readonly scanMillis: number;
   /** It does nothing while more nodes are unready than both of these, which are a number and a share. */
@@ -124,6 +126,6 @@ export type Decision = 'growth' | 'choice' | 'removal';
 
 /** A flag or field that is set, but not simulated. It is a gap once one of its decisions is due, or else at once. */
 export interface Unread {
-  readonly text: string;
+  readonly gap: Gap;
   readonly decisions?: readonly Decision[];
 }

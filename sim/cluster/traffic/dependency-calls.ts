@@ -111,9 +111,10 @@ export class DependencyCalls {
     if (this.#send(server, call, checkTimeoutMillis, this.#survey) === undefined || !this.#responded.has(key))
       return;
     const workload = objectLabel(workloadOf(server.pod, this.network.state));
-    this.network.state.gaps.add(
-      `${workload} names Service ${key} in ${call.source}, but kept serving while that was down; add \`{service: ${call.service}}\` to the \`depends-on\` of its behaviour, with \`for: nothing\` if it can do without`,
-    );
+    this.network.state.gaps.add({
+      subject: `${workload} names Service ${key} in ${call.source}, but kept serving while that was down`,
+      remedy: `add \`{service: ${call.service}}\` to the \`depends-on\` of its behaviour, with \`for: nothing\` if it can do without`,
+    });
   }
 
   /**

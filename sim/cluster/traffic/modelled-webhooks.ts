@@ -10,6 +10,7 @@ import { isKind } from '../cluster-state.ts';
 import { webhooksOf } from '../../manifests/adapt.ts';
 import { roundTripMillis } from './reachability.ts';
 import type { ServiceNetwork } from './service-network.ts';
+import type { Gap } from '../../manifests/gap.ts';
 
 interface Backend {
   readonly namespace: string;
@@ -17,7 +18,7 @@ interface Backend {
   readonly port: number;
   hasResponded: boolean;
   /** Set if a call was allowed although the Service has never responded. */
-  gap?: string;
+  gap?: Gap;
 }
 
 /** The result of a call, which the API server receives after `millis`. They are Infinity if packets are lost. */
@@ -88,8 +89,10 @@ export class ModelledWebhooks {
             this.delaysUntilMillis = Math.max(this.delaysUntilMillis, this.#network.world.now + millis);
           return respond(request, outcome, platform, options.signal);
         }
-        backend.gap = `the webhook Service ${backend.namespace}/${backend.name} never responded, so its calls were allowed, as during an installation; let it start, and then break it with a step`;
-        this.#network.state.gaps.add(backend.gap);
+        backend.gap = this.#network.state.gaps.add({
+          subject: `the webhook Service ${backend.namespace}/${backend.name} never responded, so its calls were allowed, as during an installation`,
+          remedy: 'let it start, and then break it with a step',
+        });
         return Promise.resolve(allow(request));
       },
     };

@@ -134,9 +134,11 @@ export class Requests {
     };
     const start = (): void => {
       if (origin.totals.calls++ < callsMax) return this.#attempt(exchange, policy, connect, origin, ended);
-      state.gaps.add(
-        `a request caused more than ${callsMax} calls, and the others were not sent; lower the retries`,
-      );
+      state.gaps.add({
+        id: 'a request caused more than * calls, and the others were not sent',
+        subject: `a request caused more than ${callsMax} calls, and the others were not sent`,
+        remedy: 'lower the retries',
+      });
       this.agenda.after(0, () => done({ error: 'too many calls' }));
     };
     start();

@@ -73,13 +73,17 @@ class ImageReport implements LivePart, Checker {
     const injected = unused.flatMap((one) => faultKeys.filter((key) => (one[key] ?? 'never') !== 'never'));
     const remedy = 'only a stand-in follows a behaviour';
     if (injected.length > 0)
-      bus.state.gaps.add(
-        `${place}: \`${injected[0]}\` of a behaviour did not affect a real image; ${remedy}`,
-      );
+      bus.state.gaps.add({
+        location: place,
+        subject: `\`${injected[0]}\` of a behaviour did not affect a real image`,
+        remedy,
+      });
     else if (unused.some((one) => !standIn.has(one)) && !modes.includes('sim'))
-      bus.state.gaps.add(
-        `${place}: a behaviour had no effect; ${remedy}, so remove it, or add a \`stand-in\` to \`images\``,
-      );
+      bus.state.gaps.add({
+        location: place,
+        subject: 'a behaviour had no effect',
+        remedy: `${remedy}, so remove it, or add a \`stand-in\` to \`images\``,
+      });
     else if (unused.length > 0)
       notice(`${place}: the containers that ran their own images did not follow these behaviours; ${remedy}`);
   }

@@ -142,8 +142,8 @@ export class LiveServiceClient {
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
     if (report.status !== 'measured') return report;
-    const gap = this.#sender.gap(network.world.now);
-    if (gap !== undefined) state.gaps.add(`the rate of ${report.service} ${gap}`);
+    const gap = this.#sender.gap(report.service, network.world.now);
+    if (gap !== undefined) state.gaps.add(gap);
     return { ...report, ...this.#sender.measurement(report.requests) };
   }
 

@@ -14,6 +14,7 @@ import {
   whyUnsupported,
   type Experiment,
 } from './experiment.ts';
+import { createGap, type Gap } from '../gap.ts';
 
 export type ChaosPlan =
   | ({ readonly type: 'experiment' } & Experiment)
@@ -81,10 +82,12 @@ export function experimentsOf(plan: ChaosPlan): readonly Experiment[] {
 }
 
 /** Describes an object that no step runs, as a gap of the run. */
-export function idleText({ plan, key, location }: LocatedPlan): string {
-  return plan.type === 'unsupported'
-    ? `${location}: ${key} is not simulated, because ${plan.reason}`
-    : `${location}: ${key} did not run; start it with a \`chaos\` or an \`apply\` step`;
+export function idleGap({ plan, key, location }: LocatedPlan): Gap {
+  return createGap(
+    plan.type === 'unsupported'
+      ? { location, subject: `${key} is not simulated`, cause: plan.reason }
+      : { location, subject: `${key} did not run`, remedy: 'start it with a `chaos` or an `apply` step' },
+  );
 }
 
 function unsupported({ title }: Subject, reason: string): ChaosPlan {

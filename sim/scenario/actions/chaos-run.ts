@@ -3,6 +3,7 @@ import type { Experiment } from '../../manifests/chaos/experiment.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { runExperiment, type ChaosContext } from './chaos-experiment.ts';
 import { withNewTask } from './procedure.ts';
+import { GapSet } from '../../manifests/gap.ts';
 
 const scheduleRunsMax = 3600;
 
@@ -10,7 +11,7 @@ const scheduleRunsMax = 3600;
 export class ChaosRun {
   hasEffect = false;
   /** Why parts of the object did not run. */
-  readonly omissions = new Set<string>();
+  readonly omissions = new GapSet();
   /** The error of the first experiment that found no target. */
   error: ScenarioError | undefined;
   readonly #context: ChaosContext;
@@ -31,9 +32,10 @@ export class ChaosRun {
     const openEndedMillis = leftMillis === Infinity ? this.#openEndedMillis : leftMillis;
     switch (plan.type) {
       case 'unsupported':
-        this.omissions.add(
-          `${plan.title} is not ${this.#context.real === undefined ? 'simulated' : 'run'}, because ${plan.reason}`,
-        );
+        this.omissions.add({
+          subject: `${plan.title} is not ${this.#context.real === undefined ? 'simulated' : 'run'}`,
+          cause: plan.reason,
+        });
         return;
       case 'experiment':
         return this.#inject(plan, Math.min(plan.durationMillis ?? openEndedMillis, leftMillis));
@@ -72,7 +74,11 @@ export class ChaosRun {
   async #repeat(schedule: SchedulePlan, forMillis: number, endMillis: number): Promise<void> {
     const { title, part, everyMillis, allowsOverlap } = schedule;
     const runs = Math.ceil(forMillis / everyMillis);
-    if (runs > scheduleRunsMax) this.omissions.add(`${title} stops after ${scheduleRunsMax} runs`);
+    if (runs > scheduleRunsMax)
+      this.omissions.add({
+        id: `${title} stops after * runs`,
+        subject: `${title} stops after ${scheduleRunsMax} runs`,
+      });
     let active = 0;
     await Promise.all(
       Array.from({ length: Math.min(runs, scheduleRunsMax) }, async (_, i) => {

@@ -130,12 +130,12 @@ async function run(
 
 /** Reports what did not run, and returns the effect of the step. */
 function conclude(runs: readonly LocatedRun[], hasOtherEffect: boolean, context: ChaosContext): EffectResult {
-  const omitted = runs.flatMap(([, { omissions }]) => [...omissions]);
+  const omitted = runs.flatMap(([, { omissions }]) => [...omissions].map(({ text }) => text));
   // `sim test` takes its gaps from the notices of steps.
   for (const text of omitted) context.notice(`is incomplete: ${text}`);
   if (!hasOtherEffect && !runs.some(([, { hasEffect }]) => hasEffect))
     return omitted.join('; ') || 'no experiment chose a pod';
   for (const [location, { omissions }] of runs)
-    for (const text of omissions) context.state.gaps.add(`${location}: ${text}`);
+    for (const gap of omissions) context.state.gaps.add({ ...gap, text: `${location}: ${gap.text}` });
   return true;
 }

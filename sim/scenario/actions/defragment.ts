@@ -32,7 +32,10 @@ export const defragment: SimulatedAction<Defragment> = {
     const hosts = hostsOf(value.host, context);
     const { effect, occur } = pendingEffect('no request reached a member in that time; lower `per-second`');
     if (store.grpcAddresses.length > 0)
-      context.state.gaps.add('`defragment` does not hold back clients that use gRPC; use `client: link`');
+      context.state.gaps.add({
+        subject: '`defragment` does not hold back clients that use gRPC',
+        remedy: 'use `client: link`',
+      });
     for (const host of hosts) {
       const bytes = store.member(host)?.dbSizeInUseBytes;
       if (bytes === undefined) throw new ScenarioError(`cannot defragment ${host.name}: it runs no member`);

@@ -126,9 +126,10 @@ export class DumpPlacement {
   }
 
   #addGap({ application }: PodPlace, cause: string): void {
-    this.#state.gaps.add(
-      `${this.#cluster.file}: ${application} did not start as in the dump: a pod ${cause}`,
-    );
+    this.#state.gaps.add({
+      location: this.#cluster.file,
+      subject: `${application} did not start as in the dump: a pod ${cause}`,
+    });
   }
 }
 

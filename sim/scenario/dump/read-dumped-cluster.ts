@@ -21,6 +21,7 @@ import { manifestsIn } from '../../../src/api/manifests/manifest.ts';
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import { builtinResourceOf } from '../../manifests/dumps/items.ts';
 import { dropUnknownFields } from '../../manifests/read-dump.ts';
+import type { GapParts } from '../../manifests/gap.ts';
 
 export interface DumpedCluster {
   /** The name of the dump in messages. */
@@ -33,7 +34,7 @@ export interface DumpedCluster {
   /** The settings that apply unless the scenario has its own. */
   readonly defaults: RawCluster;
   readonly notices: readonly string[];
-  readonly gaps: readonly string[];
+  readonly gaps: readonly GapParts[];
 }
 
 const dumpCommand = `kubectl get ${Object.values(dumpedKinds).join(',')} -A -o json`;
@@ -108,7 +109,16 @@ export function readDumpedCluster(path: string, files: ManifestFiles): Result<Du
     places,
     defaults: { servers: 1, agents: 0, ...(hasStorage && { provider: 'disks' }) },
     notices: [...dump.notices.map((text) => `${file}: ${text}`), ...notices.lines],
-    gaps: lacksPods ? [`${file}: the placement is unknown, because the dump has no pods; add them`] : [],
+    gaps: lacksPods
+      ? [
+          {
+            location: file,
+            subject: 'the placement is unknown',
+            cause: 'the dump has no pods',
+            remedy: 'add them',
+          },
+        ]
+      : [],
   });
 }
 

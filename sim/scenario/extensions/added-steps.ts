@@ -8,18 +8,19 @@ import { nodeNameOf } from '../../cluster/node-groups.ts';
 import { join } from '../actions/join.ts';
 import { impliedCheckers } from '../implied-checkers.ts';
 import type { Scenario, Step } from '../scenario.ts';
+import type { GapSet } from '../../manifests/gap.ts';
 
 const withoutPlace = (text: string): string => text.replace(/^.*?:\d+: (timeline\[\d+\][. ])?/, '');
 
 export class AddedSteps {
   readonly #scenario: Scenario;
-  readonly #gaps: Set<string>;
+  readonly #gaps: GapSet;
   /** The earlier steps that decide whether a later one is valid. */
   readonly #written: object[] = [];
   /** The agents with `joined: false` that no step has joined, and no step of the file will. */
   readonly spares: Set<string>;
 
-  constructor(scenario: Scenario, gaps: Set<string>) {
+  constructor(scenario: Scenario, gaps: GapSet) {
     this.#scenario = scenario;
     this.#gaps = gaps;
     const waiting = scenario.cluster.nodes.flatMap((node, i) =>
@@ -36,16 +37,17 @@ export class AddedSteps {
     const parsed = callAs(undefined, () => scenario.withSteps([...this.#written, written]));
     if (!parsed.ok) throw new Error(`invalid step: ${parsed.error.map(withoutPlace).join('; ')}`);
     const step = { ...parsed.value.timeline.at(-1)!, line };
-    const known = new Set([
-      ...scenario.gaps.map(withoutPlace),
-      ...impliedCheckers(scenario),
-      ...scenario.expect.always,
-    ]);
-    const gaps = parsed.value.gaps.map(withoutPlace).filter((gap) => !known.has(gap));
+    const location = `${scenario.file}:${line}`;
+    const known = new Set(scenario.gaps.map(({ id }) => id));
+    for (const gap of parsed.value.gaps)
+      if (!known.has(gap.id)) this.#gaps.add({ ...gap, text: `${location}: ${withoutPlace(gap.text)}` });
     const { checker } = step.action.touches(value);
-    if (checker !== undefined && !known.has(checker))
-      gaps.push(`nothing checks the \`${action}\` of an extension; add ${checker} to expect.always`);
-    for (const gap of gaps) this.#gaps.add(`${scenario.file}:${line}: ${gap}`);
+    if (checker !== undefined && ![...impliedCheckers(scenario), ...scenario.expect.always].includes(checker))
+      this.#gaps.add({
+        location,
+        subject: `nothing checks the \`${action}\` of an extension`,
+        remedy: `add ${checker} to expect.always`,
+      });
     if (this.#noteJoin(step) || step.action.targets(step.value).writes === 'manifests')
       this.#written.push(written);
     return step;

@@ -10,6 +10,7 @@ import { workloadId } from '../../cluster/containers/behaviour.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
+import type { Gap } from '../../manifests/gap.ts';
 
 /**
  * Adds a gap when an add-on whose effect is not simulated loses its last container, whatever the cause: a fault of
@@ -18,12 +19,12 @@ import { workloadOf } from '../../cluster/pod-owner.ts';
 export class LostAddOns implements Checker {
   readonly name = 'lost-add-ons';
   readonly factTypes: readonly FactType[] = ['container-changed'];
-  readonly #gaps: ReadonlyMap<string, string>;
+  readonly #gaps: ReadonlyMap<string, Gap>;
   /** The `workloadId` of each running container of an add-on, by its node and PID. */
   readonly #running = new Map<string, string>();
 
   /** `gaps` are by `workloadId`. */
-  constructor(gaps: ReadonlyMap<string, string>) {
+  constructor(gaps: ReadonlyMap<string, Gap>) {
     this.#gaps = gaps;
   }
 

@@ -18,6 +18,7 @@ import { unsimulatedFields } from './changed-fields.ts';
 import { whyIgnored, type Change } from './ignored-objects.ts';
 import { indirectEffectsOf } from './indirect-effects.ts';
 import { isFaulty, podOf, unmodelledRoleOf, type Model } from './unmodelled-pods.ts';
+import { createGap, type Gap } from '../../manifests/gap.ts';
 
 /**
  * Adds a gap for each step or behaviour that changes something whose effect is not simulated, because the run would
@@ -72,8 +73,8 @@ export class ModelGaps {
   }
 
   /** Returns the gap for the loss of each add-on that no step is known to change, by `workloadId`. */
-  addOnGaps(): ReadonlyMap<string, string> {
-    const gaps = new Map<string, string>();
+  addOnGaps(): ReadonlyMap<string, Gap> {
+    const gaps = new Map<string, Gap>();
     for (const manifest of this.#scope.catalog.versions) {
       const { object } = manifest;
       // The pod of a DaemonSet serves only its own node.
@@ -82,7 +83,10 @@ export class ModelGaps {
       if (reason !== undefined)
         gaps.set(
           workloadId(object),
-          `${titleOf(object)} lost its last pod, whose effect is not simulated, because ${reason}`,
+          createGap({
+            subject: `${titleOf(object)} lost its last pod, whose effect is not simulated`,
+            cause: reason,
+          }),
         );
     }
     return gaps;
@@ -94,9 +98,11 @@ export class ModelGaps {
     for (const manifest of versions.slice(this.#versionCount)) {
       const previous = earlier.findLast((one) => identityOf(one) === identityOf(manifest));
       for (const field of unsimulatedFields(manifest, previous, earlier, this.#model))
-        gaps.add(
-          `${this.#file}:${line}: the step changes ${titleOf(manifest.object)}, but no simulated part reads the ${field}; state the consequence in \`behaviours\`, or add "${field}" to \`expect.accept\``,
-        );
+        gaps.add({
+          location: `${this.#file}:${line}`,
+          subject: `the step changes ${titleOf(manifest.object)}, but no simulated part reads the ${field}`,
+          remedy: 'state the consequence in `behaviours`',
+        });
     }
   }
 
@@ -107,9 +113,11 @@ export class ModelGaps {
   #add(line: number, { object }: Pick<Change, 'object'>, reason: string | undefined): void {
     if (reason === undefined) return;
     this.#named.add(titleOf(object));
-    this.#scope.catalog.gaps.add(
-      `${this.#file}:${line}: the effect of ${titleOf(object)} is not simulated, because ${reason}`,
-    );
+    this.#scope.catalog.gaps.add({
+      location: `${this.#file}:${line}`,
+      subject: `the effect of ${titleOf(object)} is not simulated`,
+      cause: reason,
+    });
   }
 
   #changesOf({ writes, deleted: removed = [] }: Targets): readonly Change[] {

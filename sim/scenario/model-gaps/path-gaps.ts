@@ -25,6 +25,7 @@ import {
   unreadAnnotations,
   unreadFields,
 } from './simulated-fields.ts';
+import { createGap, GapSet, type Gap } from '../../manifests/gap.ts';
 
 /** The kinds that are on a path through the Service or the pods to which they refer. The others are hops of a client. */
 const referringKinds = new Set([
@@ -38,9 +39,9 @@ const referringKinds = new Set([
 export class PathGaps implements Checker {
   readonly name = 'path-gaps';
   readonly factTypes: readonly FactType[] = ['object-changed'];
-  /** The gaps of the objects that may be on a path, with the version that has each. */
-  readonly #possible = new Map<string, ApiObject>();
-  readonly #certain = new Set<string>();
+  /** The gaps of the objects that may be on a path, by their text, with the version that has each. */
+  readonly #possible = new Map<string, readonly [Gap, ApiObject]>();
+  readonly #certain = new GapSet();
   /** The hops of each client at its first response. */
   readonly #firstHops = new Map<ServiceTarget, readonly ApiObject[]>();
   /** A version of each hop that a client has used, by `objectLabel`. */
@@ -58,7 +59,8 @@ export class PathGaps implements Checker {
     // changed-fields.ts reports the changes of a Service, because any client can depend on its address.
     const changed =
       object.kind !== 'Service' && this.#haveResponded() ? changedAssumptions(previous, object) : [];
-    for (const gap of gapsOf(object, unreadFields(object), changed)) this.#possible.set(gap, object);
+    for (const gap of gapsOf(object, unreadFields(object), changed))
+      this.#possible.set(gap.text, [gap, object]);
   }
 
   readonly visit: PathObserver = (target, hops, hasAnswered) => {
@@ -100,7 +102,7 @@ export class PathGaps implements Checker {
     const workloads = [...listWorkloads(state), ...state.list(pods)].filter(
       (one) => this.#used.has(objectLabel(one)) || reached.some((service) => selects(service, podOf(one))),
     );
-    for (const [gap, object] of this.#possible) {
+    for (const [gap, object] of this.#possible.values()) {
       // Without clients, the scenario's assertions can depend on any number of replicas.
       const isAsserted = this.#firstHops.size === 0 && object.kind === 'HorizontalPodAutoscaler';
       if (isAsserted || refersTo(object, reached, workloads)) state.gaps.add(gap);
@@ -108,10 +110,19 @@ export class PathGaps implements Checker {
   }
 }
 
-function gapsOf(object: ApiObject, unread: readonly string[], changed: readonly string[]): readonly string[] {
+function gapsOf(object: ApiObject, unread: readonly string[], changed: readonly string[]): readonly Gap[] {
+  const { generateName, name } = object.metadata;
+  const stable = {
+    ...object,
+    metadata: { ...object.metadata, name: generateName === undefined ? name! : `${generateName}*` },
+  };
   return [...unread.map((field) => `sets ${field}`), ...changed.map((field) => `changed ${field}`)].map(
     (what) =>
-      `${objectLabel(object)} ${what}, which is not simulated; state its effect in \`behaviours\` and accept this gap, or run with \`--real\``,
+      createGap({
+        id: `${objectLabel(stable)} ${what}, which is not simulated`,
+        subject: `${objectLabel(object)} ${what}, which is not simulated`,
+        remedy: 'state its effect in `behaviours` and accept this gap, or run with `--real`',
+      }),
   );
 }
 

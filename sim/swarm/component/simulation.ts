@@ -5,7 +5,7 @@ import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import { endlessEventWatchdog } from '../../engine/core/endless-event.ts';
 import type { World } from '../../engine/world.ts';
-import { openGapFields, type Gap } from '../../scenario/gaps.ts';
+import { acceptances, openGapFields } from '../../scenario/gaps.ts';
 import { outcomesOf, violationOfFailure, type SimulationReport } from '../../scenario/report.ts';
 import { commonActions } from './actions.ts';
 import type { ComponentScenario, Step } from './component-scenario.ts';
@@ -14,6 +14,7 @@ import { generalRules } from './general-rules.ts';
 import { changeText, logActivity } from './run-log.ts';
 import { Run, type RunOptions } from './run.ts';
 import { Supervisor } from './supervisor.ts';
+import { createGap, type Gap } from '../../manifests/gap.ts';
 
 const eventsMax = 1_000_000;
 /** The retry backoff of a work queue. */
@@ -67,6 +68,7 @@ export class ComponentSimulation {
     const violations = [...(isOver ? bus.finish() : bus.violations).map(withRequirement), ...run.violations];
     const names = [...run.exercised, ...run.rules.goals.map(({ name }) => name)];
     const rules = names.map((name) => ({ name, exercised: run.exercised.has(name) }));
+    const accept = run.scenario.expect?.accept ?? [];
     return {
       scenario: run.scenario.name,
       component: run.scenario.component,
@@ -84,13 +86,14 @@ export class ComponentSimulation {
       branches: Object.fromEntries(world.hits.branches),
       probes: run.exemptions.counts,
       notices: [...this.#untested.map(({ text }) => text), ...this.#notices],
-      ...openGapFields(this.#untested, run.scenario.expect?.accept ?? []),
+      ...openGapFields(this.#untested, accept),
+      ...(accept.length > 0 && { differences: acceptances(this.#untested, accept) }),
       podProblems: [],
     };
   }
 
-  #addGap(name: string, reason: string): void {
-    this.#untested.push({ name, text: name + reason, isIdle: true });
+  #addGap(subject: string, cause: string): void {
+    this.#untested.push(createGap({ subject, cause, isIdle: true }));
   }
 
   async #drive(): Promise<void> {
@@ -114,7 +117,7 @@ export class ComponentSimulation {
     for (const step of scenario.timeline)
       for (const name of ['fault', 'stale'])
         if (name in step && !run.faults.used.has(step[name]))
-          this.#addGap(`the ${name} step at ${step.at} had no effect`, ', because nothing matched it');
+          this.#addGap(`the ${name} step at ${step.at} had no effect`, 'nothing matched it');
 
     this.#enter('settling');
     for (const host of run.hosts) world.clearFaults(host);
@@ -159,7 +162,7 @@ export class ComponentSimulation {
         await actions[name]!(value as never);
         this.#steps[name] = (this.#steps[name] ?? 0) + 1;
       } catch (error) {
-        if (error instanceof ApiError) this.#addGap(`skipped ${name} at ${at}`, `: ${error.message}`);
+        if (error instanceof ApiError) this.#addGap(`skipped ${name} at ${at}`, error.message);
         else this.world.loop.fail(undefined, error);
       }
     }

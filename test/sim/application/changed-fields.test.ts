@@ -66,7 +66,7 @@ function gapsOf(step, fields = {}) {
   };
   const parsed = parseScenario(raw, 'test.yaml', () => '');
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
-  return parsed.value.gaps;
+  return parsed.value.gaps.map(({ text }) => text);
 }
 
 it('lists only kinds and fields that the API has', () => {
@@ -186,7 +186,7 @@ it('gives sim test one gap for each object with unread fields on the path of a c
   expect(unreadGaps(manifests, [{ name: 'web', via: 'ingress' }, { name: 'db' }])).toMatchObject([
     {
       id: 'untested/Ingress/default/web',
-      text: expect.stringMatching(/edge.test\/limit.*edge.test\/deny, which/),
+      subject: expect.stringMatching(/edge.test\/limit.*edge.test\/deny, which/),
     },
   ]);
 });

@@ -68,7 +68,7 @@ describe('a NodePool of Karpenter', () => {
     ['template.spec.expireAfter', { template: { spec: { expireAfter: '5m' } } }],
     ['template.spec.taints', { template: { spec: { taints: [{ key: 'gpu', effect: 'NoSchedule' }] } } }],
   ])('has a gap for %s', (path, spec) => {
-    expect(read(spec).unread.map(({ text }) => text)).toEqual([
+    expect(read(spec).unread.map(({ gap }) => gap.text)).toEqual([
       expect.stringContaining(`spec.${path} of NodePool main`),
     ]);
   });

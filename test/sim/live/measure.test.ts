@@ -5,7 +5,6 @@ import { configurationOf } from '../../../sim/cluster/containers/measured-images
 import { containersOf } from '../../../sim/cluster/containers/validate-behaviours.ts';
 import { CallGraph } from '../../../sim/live/measure/call-graph.ts';
 import { concludeLoss, concludeStart, concludeStop } from '../../../sim/live/measure/conclusions.ts';
-import { gapOf } from '../../../sim/scenario/gaps.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { workload } from '../application/application-manifests.ts';
 
@@ -126,7 +125,7 @@ describe('the key `measured`', () => {
     [[], {}, ['web:1 cannot be checked']],
     [same, { timeline: [{ at: '1s', apply: web('web:2') }] }, ['web:2 are stale']],
   ])('with the digests %j and %j has the gaps %j', (digests, fields, names) => {
-    expect(parse([entry()], digests, fields).value.measuredGaps.map((text) => gapOf(text).name)).toEqual(
+    expect(parse([entry()], digests, fields).value.measuredGaps.map(({ id }) => id)).toEqual(
       names.map((name) => `the measured behaviours of image ${name}`),
     );
   });
@@ -154,7 +153,7 @@ describe('the key `measured`', () => {
     const recorded = entry();
     recorded.measured.configuration = configurationOf(versions.flatMap(containersOf)[0], versions);
     change({ app, container, mounted, other });
-    expect(parse([recorded], same, { objects }).value.measuredGaps).toEqual(
+    expect(parse([recorded], same, { objects }).value.measuredGaps.map(({ text }) => text)).toEqual(
       isStale ? [expect.stringContaining('variables or ConfigMaps of its container have changed')] : [],
     );
   });

@@ -116,7 +116,7 @@ describe('the report of images', () => {
       notice: (one) => notices.push(one),
     });
     for (const name of ['web', 'db', 'sidecar']) bus.emit(changed(podOf(name, name, running())));
-    return { ...part.close().report, notices, gaps: [...bus.state.gaps] };
+    return { ...part.close().report, notices, gaps: [...bus.state.gaps].map(({ text }) => text) };
   }
 
   it('names the images that no manifest has, and a stand-in that matches nothing', () => {
@@ -270,7 +270,9 @@ describe('a crash of an agent', () => {
       },
       { members: [], agents: [{ hasCrashed }], hasDisks, images: [{ source }] },
     );
-    expect(gaps).toEqual(cause === undefined ? [] : [expect.stringContaining(`because ${cause}`)]);
+    expect(gaps.map(({ text }) => text)).toEqual(
+      cause === undefined ? [] : [expect.stringContaining(`because ${cause}`)],
+    );
   });
 });
 
@@ -286,5 +288,7 @@ it.each([
     { cluster: { agents }, workload },
     { members: [{ hasCrashed }], agents: [], hasDisks, images: [] },
   );
-  expect(gaps).toEqual(cause === undefined ? [] : [expect.stringContaining(`the store, because ${cause}`)]);
+  expect(gaps.map(({ text }) => text)).toEqual(
+    cause === undefined ? [] : [expect.stringContaining(`the store, because ${cause}`)],
+  );
 });

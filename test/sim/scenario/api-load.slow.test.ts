@@ -52,7 +52,9 @@ it.each([
 });
 
 it('reports lists without a capacity as a gap', () => {
-  expect(parse(listing()).value.gaps).toEqual([expect.stringContaining('cost the API server nothing')]);
+  expect(parse(listing()).value.gaps.map(({ text }) => text)).toEqual([
+    expect.stringContaining('cost the API server nothing'),
+  ]);
 });
 
 it('lets checkers wait for a longer Lease and slower candidates', () => {

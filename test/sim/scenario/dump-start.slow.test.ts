@@ -184,7 +184,7 @@ describe('a scenario with cluster.dump', () => {
   it('accepts a redacted cluster IP, and has a gap for an invalid object', () => {
     const service = (name, port) =>
       dumped('v1', 'Service', name, { spec: { clusterIP: '***HIDDEN***', ports: [{ port }] } });
-    expect(parse([...web, service('a', 80), service('b', -1)]).value.gaps).toEqual([
+    expect(parse([...web, service('a', 80), service('b', -1)]).value.gaps.map(({ text }) => text)).toEqual([
       expect.stringContaining('Service b is not simulated'),
     ]);
   });
@@ -213,6 +213,6 @@ it('suggests cluster.dump for a dump in objects', async () => {
     objects: [{ file: 'dump.json' }],
   };
   const remedy = expect.stringContaining('cluster: {dump: FILE}');
-  expect(parse(web, { ...fields, 'stand-ins': true }).value.gaps).toEqual([remedy]);
+  expect(parse(web, { ...fields, 'stand-ins': true }).value.gaps.map(({ text }) => text)).toEqual([remedy]);
   expect((await run(web, fields)).violations).toMatchObject([{ message: remedy }]);
 });

@@ -93,7 +93,7 @@ it('accepts each gap by a name that outlasts a change of lines and seeds', async
 
 const withGaps = (isIdle, ...names) => ({
   untested: names,
-  gaps: names.map((name) => ({ name, text: name, isIdle })),
+  gaps: names.map((name) => ({ id: name, text: name, isIdle })),
 });
 
 it.each([

@@ -107,7 +107,7 @@ describe('a change whose effect is not simulated', () => {
     ['does not run its controller', [], { apply: widget }],
     ['containers send no API requests', [role], { delete: { role: 'reader' } }],
   ])('is a gap (%#): %s', (reason, objects, step) => {
-    expect(parse(objects, [step]).gaps).toEqual([expect.stringContaining(reason)]);
+    expect(parse(objects, [step]).gaps.map(({ text }) => text)).toEqual([expect.stringContaining(reason)]);
   });
 
   it.each([
@@ -131,7 +131,9 @@ describe('a change whose effect is not simulated', () => {
 
   it('is a gap if a behaviour causes it', () => {
     const behaviours = [{ image: 'calico-node', exit: { at: '5s' } }];
-    expect(parse(cni, [], { behaviours }).gaps).toEqual([expect.stringContaining('the pod network')]);
+    expect(parse(cni, [], { behaviours }).gaps.map(({ text }) => text)).toEqual([
+      expect.stringContaining('the pod network'),
+    ]);
   });
 
   it.each([
@@ -190,7 +192,7 @@ describe('a run that could hide its outage', () => {
     expect((await slow({})).untested).toEqual([expect.stringContaining('late-responses')]);
     const { untested, differences } = await slow({ accept: ['late-responses', 'other'] });
     expect(untested).toBeUndefined();
-    expect(differences.at(-1).text).toBe('accepted "other": this run has no such gap');
+    expect(differences.at(-1).text).toMatch(/^"other" in `accept` matches no gap/);
   });
 });
 

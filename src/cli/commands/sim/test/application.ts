@@ -104,11 +104,15 @@ export async function testApplication(
     onProgress: progress.show,
     cache,
   }).finally(progress.stop);
-  baseline.save(tested.untested, test.acceptance?.digestOf);
+  const unmatched = baseline.save(tested.untested, test.acceptance?.digestOf);
   const command = `${invocation()} sim ${testText(test.source)} ${flagsText(options, runFlags)}`;
   // The gaps that --fail-fast leaves close once the failure is gone.
   const gaps = options.failFast === true && tested.outcome === 'failed' ? [] : openGaps(tested);
-  const report = { ...tested, ...baseline.acceptField(command, gaps, tested.failOnGaps) };
+  const report = {
+    ...tested,
+    unusedBaseline: [...new Set([...tested.unusedBaseline, ...unmatched])],
+    ...baseline.acceptField(command, gaps, tested.failOnGaps),
+  };
   writeOutputs(report, changes, current.sources.flat()[0] ?? {}, options, test.acceptance?.digestOf);
   const json = printableLines(JSON.stringify(report, null, 2));
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report, options.details));

@@ -12,14 +12,10 @@ import { readConfinedInput } from '../../../../host/files/confined-file.ts';
 import { usageError } from '../../../../host/options.ts';
 import type { TestOptions } from './options.ts';
 import { hasContent, testOutput, writeTestOutput } from './output.ts';
+import type { Gap } from '../../../../../sim/manifests/gap.ts';
 
 /** The file that a printed command names if the test has no baseline. */
 const suggestedFile = 'accepted.yaml';
-
-interface Gap {
-  readonly id?: string;
-  readonly isMinor?: true;
-}
 
 export class BaselineFile {
   readonly #file: string | undefined;
@@ -46,17 +42,18 @@ export class BaselineFile {
     return this.#with(this.#added, digestOf);
   }
 
-  /** Stores the IDs of `--accept` that the test has, so that a typing error is not stored. */
-  save(gaps: readonly Gap[], digestOf?: DigestOf): void {
-    if (this.#file === undefined || this.#added.length === 0) return;
+  /** Stores the IDs of `--accept` that the test has, so that a typing error is not stored. Returns the others. */
+  save(gaps: readonly Partial<Gap>[], digestOf?: DigestOf): readonly string[] {
+    if (this.#file === undefined || this.#added.length === 0) return [];
     const ids = this.#added.filter((id) => gaps.some((gap) => gap.id === id));
     writeTestOutput('--baseline', this.#file, formatBaseline(this.#with(ids, digestOf)));
+    return this.#added.filter((id) => !ids.includes(id));
   }
 
   /** Returns a report's field `accept` if the open gaps fail the test. `command` repeats the test. */
   acceptField(command: string, open: readonly Gap[], level: GapLevel): { readonly accept?: string } {
     if (!failsForGaps(classifyGaps(open), level)) return {};
-    const ids = [...new Set(open.flatMap(({ id }) => id ?? []))];
+    const ids = [...new Set(open.map(({ id }) => id))];
     const words = ['--baseline', this.#file ?? suggestedFile, ...ids.flatMap((id) => ['--accept', id])];
     return { accept: `${command.trimEnd()} ${commandLine(words)}` };
   }

@@ -335,6 +335,7 @@ function renderSearch(report: SearchReport): string {
   const ignoredText = `${ignored.slice(0, ignoredShownMax).join(', ')}${more > 0 ? ` and ${more} more (--json lists all)` : ''}`;
   const notes = [
     ...notices.filter((text) => !report.gaps.includes(text)),
+    ...report.unusedBaseline.map((id) => `${id} is accepted, but matches no gap`),
     ...(ignored.length > 0 ? [`not compared, because fault-free runs differ there: ${ignoredText}`] : []),
   ];
   const shown = verdictText({ verdict: verdict === 'passed' ? verdict : 'failed', outcome });
