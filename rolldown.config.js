@@ -18,10 +18,10 @@ const browserScripts = Object.entries({
 }).map(([name, input]) => ({ input, output: { file: `dist/${name}.js`, format: 'iife', minify: true } }));
 
 /**
- * Packages that are not bundled: lmdb and msgpackr have native parts, and a worker thread loads bcryptjs by name.
- * They must be `dependencies` in package.json.
+ * Packages that are not bundled: lmdb and msgpackr-extract have native parts, and a worker thread loads bcryptjs by
+ * name. They must be dependencies in package.json. msgpackr is bundled, because its package takes 2.8 MB.
  */
-const external = ['lmdb', 'msgpackr', 'bcryptjs'];
+const external = ['lmdb', 'msgpackr-extract', 'bcryptjs'];
 
 /**
  * sucrase is loaded synchronously, and only for a user's TypeScript file, so it is a CommonJS script of its own.

@@ -82,7 +82,7 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
   });
 
   it('has the given Node.js, and only the native modules that it loads', () => {
-    const script = `require('lmdb'); require('msgpackr');
+    const script = `require('lmdb'); require('msgpackr-extract');
       JSON.stringify([process.version, ...Object.keys(require.cache).filter((path) => path.endsWith('.node'))])`;
     const [version, ...loaded] = JSON.parse(
       execFileSync(join(directory, 'bin/node'), ['-p', script], { cwd: directory }),
