@@ -42,6 +42,7 @@ import {
 import type { PlannedGroup } from './groups/plan-groups.ts';
 import type { RunResult } from './remedies/verify.ts';
 import { ServiceSummary, unmeasured, type Limits, type ServiceResult } from './service-summary.ts';
+import { isGapAccepted } from '../manifests/gap.ts';
 
 /** Which findings fail the test. */
 export interface Gate extends FailFlags {
@@ -162,8 +163,9 @@ export function withVerdict(
   const { findings, drydockViolations } = report;
   const thresholds = thresholdsOf({ failOn, failOnGaps });
   const gaps = [...report.untested.filter(({ topic }) => topic !== 'finding'), ...undecidedGaps(findings)];
+  const ids = baseline.map(({ id }) => id);
   const untested = gaps.map((gap): Untested =>
-    gap.isGap && baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
+    gap.isGap && isGapAccepted(gap, ids) ? { ...gap, isAccepted: true } : gap,
   );
   const severities = [
     ...findings.flatMap(({ severity, isAccepted }) => (isAccepted === true ? [] : severity)),

@@ -68,7 +68,7 @@ export function mayHaveSchedule({ changes }: ControllerTest): boolean {
   return /"\w*(schedule(?!r)|cron|interval|every|frequency)\w*":/i.test(JSON.stringify(changes));
 }
 
-/** Returns the kinds whose state or schedule is compared, and whether the controller creates one of those objects. */
+/** Returns the kinds whose state or schedule is compared, and whether the controller writes and creates such objects. */
 export function comparisonOf({ events }: RunRecord, { states, noise }: Reference, ignore: readonly string[]) {
   const open = states.filter(({ isBlocked }) => isBlocked === undefined);
   const scheduled = states
@@ -92,6 +92,7 @@ export function comparisonOf({ events }: RunRecord, { states, noise }: Reference
     .map(({ kind }) => kind);
   return {
     kinds: [...new Set([...existing, ...created, ...scheduled])].toSorted(compareStrings),
+    hasWrites: writes.some(({ kind, name }) => existing.includes(kind) && !rules.ignores(kind, name)),
     hasCreations: created.length + scheduled.length > 0,
   };
 }

@@ -1,7 +1,7 @@
 /** The gaps of a controller test. Their IDs do not depend on seeds or on how far a search got. */
 
 import { errorKeyOf } from '../scenario/controller-run/reconcile-errors.ts';
-import { createGap, type Gap, type GapParts } from '../manifests/gap.ts';
+import { createGap, essential, type Gap, type GapParts } from '../manifests/gap.ts';
 
 /** An error with which reconciles keep failing, even without faults. */
 export interface SearchWarning {
@@ -24,6 +24,22 @@ export function minorGap(
   parts?: Pick<GapParts, 'cause' | 'remedy'>,
 ): SearchGap {
   return createGap({ id: `untested/${name}`, subject, ...parts, isMinor: true });
+}
+
+/** A controller that only writes a status has no creations, but that status is compared, so its gap can be accepted. */
+export function majorGaps(
+  injectedFaults: number,
+  { hasWrites, hasCreations }: { readonly hasWrites: boolean; readonly hasCreations: boolean },
+): readonly SearchGap[] {
+  const faults = createGap({ id: 'untested/faults', subject: 'no fault happened' });
+  const creations = createGap({
+    id: 'untested/creations',
+    subject: 'nothing that the controller creates was compared',
+  });
+  return [
+    ...(injectedFaults === 0 ? [essential(faults)] : []),
+    ...(hasCreations ? [] : [hasWrites ? creations : essential(creations)]),
+  ];
 }
 
 /** A warning is also a gap, because the code after a step that always fails has not been tested. */

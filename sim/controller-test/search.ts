@@ -8,6 +8,7 @@ import type { ControllerTest } from '../scenario/controller-run/controller-test.
 import type { Executor } from '../scenario/controller-run/executor.ts';
 import { changeTitle, explainFault } from './explain.ts';
 import {
+  majorGaps,
   minorGap,
   openSearchGaps,
   untriedFaults,
@@ -31,7 +32,7 @@ import { findRace } from './races.ts';
 import type { DrydockViolation, Finding, SearchReport } from './search-report.ts';
 import { shrinkFailure, withoutUnreached, type Failure } from './shrink-failure.ts';
 import { signatureOf, type Symptom } from '../scenario/controller-run/state/symptom.ts';
-import { createGap } from '../manifests/gap.ts';
+import { isGapAccepted } from '../manifests/gap.ts';
 
 export interface SearchOptions extends RunSettings, FailFlags {
   readonly strategies: readonly Strategy[];
@@ -435,22 +436,7 @@ export class Search {
     const { runs, happened } = this.#tally;
     const injectedFaults = sum(Object.values(happened));
     const compared = reference && comparisonOf(this.#first!, reference, [...ignore, ...periodic]);
-    const untested =
-      this.#coverage === undefined
-        ? []
-        : [
-            ...(injectedFaults === 0
-              ? [createGap({ id: 'untested/faults', subject: 'no fault happened' })]
-              : []),
-            ...(compared!.hasCreations
-              ? []
-              : [
-                  createGap({
-                    id: 'untested/creations',
-                    subject: 'nothing that the controller creates was compared',
-                  }),
-                ]),
-          ];
+    const untested = this.#coverage === undefined ? [] : majorGaps(injectedFaults, compared!);
     const faults = this.#countFaults();
     const warnings = warningsOf(this.#first!);
     const drydockViolations = [...this.#violations.values()];
@@ -467,7 +453,7 @@ export class Search {
       ...untriedGaps(faults),
     ];
     const namedGaps = all.map((gap) =>
-      accepted.includes(gap.id) ? { ...gap, isAccepted: true as const } : gap,
+      isGapAccepted(gap, accepted) ? { ...gap, isAccepted: true as const } : gap,
     );
     const thresholds = thresholdsOf(this.#options);
     return {
@@ -487,7 +473,7 @@ export class Search {
       happened,
       skippedFaults: sum(faults.map(({ kind, tried, total }) => (kind === 'random' ? 0 : total - tried))),
       comparedKinds: compared?.kinds ?? [],
-      untested: untested.map(({ text }) => text),
+      untested: untested.map(({ subject }) => subject),
       gaps: gaps.map(({ text }) => text),
       namedGaps,
       unusedBaseline: accepted.filter((id) => !all.some((gap) => gap.id === id)),

@@ -24,6 +24,8 @@ export interface Gap extends GapTraits {
   readonly text: string;
   /** How to close the gap, if that is known. */
   readonly remedy?: string;
+  /** Set if the test has measured nothing. No entry, setting or flag accepts such a gap. */
+  readonly isEssential?: true;
 }
 
 export interface GapParts extends GapTraits {
@@ -42,6 +44,20 @@ export function createGap({ subject, id = subject, location, cause, remedy, ...t
   const head = [location && `${location}: `, subject, cause && `, because ${cause}`].join('');
   const text = remedy === undefined ? head : `${head}; ${remedy}`;
   return { id, subject, text, ...remedyField(remedy === undefined ? cause : `; ${remedy}`), ...traits };
+}
+
+export function essential<T extends Gap>(gap: T): T {
+  assert(gap.isMinor === undefined, 'an essential gap is not minor');
+  return { ...gap, text: `${gap.text} (this gap cannot be accepted)`, isEssential: true };
+}
+
+/** An entry accepts the gap whose whole ID it is. */
+export function isGapAccepted({ id, isEssential }: Gap, entries: readonly string[]): boolean {
+  return isEssential !== true && entries.includes(id);
+}
+
+export function hasEssential(gaps: readonly Gap[]): boolean {
+  return gaps.some(({ isEssential }) => isEssential === true);
 }
 
 /** Returns the remedy of a reason of the form `CAUSE; REMEDY`. */

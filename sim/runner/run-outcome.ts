@@ -1,6 +1,6 @@
 /** Applies `--fail-on`, `--fail-on-gaps` and `expect.complete` to the runs of a scenario. */
 
-import type { Gap } from '../manifests/gap.ts';
+import { hasEssential, type Gap } from '../manifests/gap.ts';
 import { pairVerdictOf, type Paired, type PairVerdict } from '../scenario/remedy/pair.ts';
 import type { RunDefault, RunDifference, SimulationReport } from '../scenario/report.ts';
 import {
@@ -30,13 +30,15 @@ type Run = Paired<SingleRun>;
 export interface RunOutcome {
   readonly outcome: Outcome | PairVerdict['outcome'];
   readonly reason?: string;
-  /** Present if only gaps fail the test. It is the value of `expect.accept` that accepts them too. */
+  /** Present if only gaps fail the test, and none is essential. It is the value of `expect.accept` that accepts them too. */
   readonly accept?: readonly string[];
 }
 
 export interface ScenarioThresholds extends Thresholds {
   /** The scenario's `expect.accept`. */
   readonly accepted: readonly string[];
+  /** Set if the run is only a part of a test, such as one seed of a sweep. No gap fails it, not even an essential one. */
+  readonly isPartial?: true;
 }
 
 /** Every gap of a scenario counts as major. */
@@ -46,6 +48,10 @@ export function scenarioThresholds(
 ): ScenarioThresholds {
   const { severity, gaps } = thresholdsOf(flags, expect?.complete === false ? 'none' : 'all');
   return { severity, gaps: gaps === 'none' ? gaps : 'all', accepted: expect?.accept ?? [] };
+}
+
+export function forPartialRun(thresholds: ScenarioThresholds): ScenarioThresholds {
+  return { ...thresholds, gaps: 'none', isPartial: true };
 }
 
 /** Returns the lines that end the report of a test which fails only for its gaps. */
@@ -58,7 +64,7 @@ export function acceptLines({ accept }: Pick<RunOutcome, 'accept'>): readonly st
 }
 
 function acceptField(gaps: readonly Gap[], thresholds: ScenarioThresholds): Pick<RunOutcome, 'accept'> {
-  if (thresholds.gaps === 'none') return {};
+  if (thresholds.gaps === 'none' || hasEssential(gaps)) return {};
   return { accept: [...new Set([...thresholds.accepted, ...gaps.map(({ id }) => id)])] };
 }
 
@@ -78,15 +84,24 @@ function withPairOutcome(
   second: NonNullable<Run['remedy']>,
   thresholds: ScenarioThresholds,
 ) {
-  const remedy = withOwnOutcome(second, { ...thresholds, gaps: 'none' });
+  const remedy = withOwnOutcome(second, forPartialRun(thresholds));
   const { untested: _, ...accepted } = remedy;
-  const decided = pairVerdictOf(first, thresholds.gaps === 'none' ? accepted : remedy);
+  const decided = pairVerdictOf(first, failingGaps(second, thresholds).length === 0 ? accepted : remedy);
   return {
     ...decided,
     verdict: decided.outcome === 'reproduced' ? 'passed' : 'failed',
     ...(decided.outcome === 'incomplete' && acceptField(second.gaps ?? [], thresholds)),
     remedy,
   } as const;
+}
+
+/** Returns the texts of the gaps that fail a run. */
+function failingGaps(
+  { untested = [], gaps = [] }: SingleRun,
+  thresholds: ScenarioThresholds,
+): readonly string[] {
+  if (thresholds.gaps !== 'none') return untested;
+  return gaps.filter(({ isEssential }) => isEssential && !thresholds.isPartial).map(({ text }) => text);
 }
 
 /**
@@ -98,15 +113,16 @@ function withOwnOutcome<T extends SingleRun>(
   thresholds: ScenarioThresholds,
 ): T & RunOutcome & { readonly outcome: Outcome } {
   const { causes = [], untested = [], simulatedMillis: atMillis } = run;
+  const failing = failingGaps(run, thresholds);
   const { verdict, outcome } = decideOutcome(
     run.verdict === 'failed' ? ['error'] : causes.map(() => 'warning'),
-    { hasGap: untested.length > 0 },
+    { hasGap: untested.length > 0, hasEssentialGap: !thresholds.isPartial && hasEssential(run.gaps ?? []) },
     thresholds,
   );
   if (verdict === run.verdict) return { ...run, outcome };
   const messages = [
     ...(reaches('warning', thresholds.severity) ? causes.map(({ cause }) => cause) : []),
-    ...(thresholds.gaps === 'none' ? [] : untested),
+    ...failing,
   ];
   const violations = messages.map((message) => ({ checker: 'fail-on', atMillis, message }));
   return {
@@ -157,8 +173,10 @@ export class SweepOutcome {
     this.#runs++;
     for (const [id, gap] of new Map(run.gaps?.map((one) => [one.id, one]))) {
       const known = this.#gaps.get(id);
-      const first = known !== undefined && known.seed < run.seed ? known : { ...gap, seed: run.seed };
-      this.#gaps.set(id, { ...first, runs: (known?.runs ?? 0) + 1 });
+      // A gap is essential for the sweep only if it is so in every run.
+      const rank = ({ isEssential }: Gap): number => Number(isEssential === true);
+      const isKept = known !== undefined && (rank(known) - rank(gap) || known.seed - run.seed) < 0;
+      this.#gaps.set(id, { ...(isKept ? known : { ...gap, seed: run.seed }), runs: (known?.runs ?? 0) + 1 });
     }
     for (const one of run.differences ?? []) {
       const known = this.#differences.get(one.name);
@@ -169,7 +187,7 @@ export class SweepOutcome {
       this.#differences.set(one.name, { ...one, seed: run.seed, text });
     }
     for (const one of run.defaults ?? []) this.#defaults.set(one.text, one);
-    const result = withOutcome(run, { ...this.#thresholds, gaps: 'none' });
+    const result = withOutcome(run, forPartialRun(this.#thresholds));
     this.#hasFailed ||= result.verdict === 'failed';
     return result;
   }
@@ -205,7 +223,7 @@ export class SweepOutcome {
     );
     const decided = decideOutcome(
       this.#hasFailed ? ['error'] : [],
-      { hasGap: gaps.length > 0 },
+      { hasGap: gaps.length > 0, hasEssentialGap: !this.#thresholds.isPartial && hasEssential(gaps) },
       this.#thresholds,
     );
     return {

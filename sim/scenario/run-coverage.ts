@@ -3,8 +3,8 @@ import { exec } from './actions/exec.ts';
 import { outcomesOf, type RunDifference, type SimulationReport } from './report.ts';
 import type { Scenario } from './scenario.ts';
 import type { ItemEffect } from './effects.ts';
-import { acceptances, isAccepted, itemGaps, openGapFields } from './gaps.ts';
-import { createGap, type Gap } from '../manifests/gap.ts';
+import { acceptances, itemGaps, openGapFields } from './gaps.ts';
+import { createGap, essential, isGapAccepted, type Gap } from '../manifests/gap.ts';
 
 /** Returns the outcomes of a simulated run, and what it has not tested. An accepted gap is only a difference. */
 export function coverageOf(
@@ -26,11 +26,10 @@ export function coverageOf(
   const ofItems = itemGaps(file, effects ?? []);
   // The text of a report relies on the gaps of the items being first.
   const all = [...ofItems.values(), ...(expect.checksEffects ? gaps : [])];
-  const addIdle = (subject: string, remedy: string): void =>
-    void all.push(createGap({ subject, remedy, isIdle: true }));
+  const idle = (subject: string, remedy: string): Gap => createGap({ subject, remedy, isIdle: true });
   if (effects === undefined)
     for (const [name, selector] of emptySelections)
-      addIdle(`${name}: ${selector} never matched an object`, 'check it against the manifests');
+      all.push(idle(`${name}: ${selector} never matched an object`, 'check it against the manifests'));
   const hasExpectation =
     expect.finally.length > 0 ||
     expect.livenessMillis !== undefined ||
@@ -40,7 +39,14 @@ export function coverageOf(
     timeline.some(({ action }) => action === exec) ||
     timeline.some(({ trigger }) => trigger.type === 'when');
   if (!hasExpectation && !Object.values(outcomes).includes('held'))
-    addIdle('no check was exercised', 'add checks to `expect`, and a workload or objects that exercise them');
+    all.push(
+      essential(
+        idle(
+          'no check was exercised',
+          'add checks to `expect`, and a workload or objects that exercise them',
+        ),
+      ),
+    );
   // The default checkers hold on any idle cluster.
   else if (
     !hasExpectation &&
@@ -54,11 +60,11 @@ export function coverageOf(
       expect.extensionCheckers,
     ].every(({ length }) => length === 0)
   )
-    addIdle('the cluster was idle', 'add a workload, objects or a timeline');
+    all.push(essential(idle('the cluster was idle', 'add a workload, objects or a timeline')));
   const reported = [...differences, ...acceptances(all, expect.accept)];
   const withAcceptance = (item: ItemEffect): ItemEffect => {
     const gap = ofItems.get(item);
-    return gap !== undefined && isAccepted(gap, expect.accept) ? { ...item, isOptional: true } : item;
+    return gap !== undefined && isGapAccepted(gap, expect.accept) ? { ...item, isOptional: true } : item;
   };
   return {
     ...(reported.length > 0 && { differences: reported }),

@@ -1,5 +1,7 @@
 /** Decides the outcome and the exit code of a scenario, an application test or a controller test. */
 
+import { hasEssential, type Gap } from '../manifests/gap.ts';
+
 export type Severity = 'error' | 'warning';
 export type Outcome = 'passed' | 'failed' | 'incomplete';
 
@@ -38,14 +40,23 @@ export function reaches(severity: Severity, failOn: FailLevel): boolean {
 export interface Gaps {
   readonly hasGap: boolean;
   readonly hasMajorGap?: boolean;
+  /** Set if the test has measured nothing, which fails it at every level. */
+  readonly hasEssentialGap?: boolean;
 }
 
-export function classifyGaps(gaps: readonly { readonly isMinor?: true }[]): Gaps {
-  return { hasGap: gaps.length > 0, hasMajorGap: gaps.some(({ isMinor }) => isMinor !== true) };
+export function classifyGaps(gaps: readonly Gap[]): Gaps {
+  return {
+    hasGap: gaps.length > 0,
+    hasMajorGap: gaps.some(({ isMinor }) => isMinor !== true),
+    hasEssentialGap: hasEssential(gaps),
+  };
 }
 
-export function failsForGaps({ hasGap, hasMajorGap = false }: Gaps, level: GapLevel): boolean {
-  return { none: false, major: hasMajorGap, all: hasGap }[level];
+export function failsForGaps(
+  { hasGap, hasMajorGap = false, hasEssentialGap = false }: Gaps,
+  level: GapLevel,
+): boolean {
+  return hasEssentialGap || { none: false, major: hasMajorGap, all: hasGap }[level];
 }
 
 /** `verdict` is `failed` for exit code 1. A test that fails only for its gaps has the outcome `incomplete`. */

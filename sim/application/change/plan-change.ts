@@ -32,11 +32,14 @@ import { withExisting } from './new-findings.ts';
 import { brokenReferences } from './references.ts';
 import { riskyChanges } from './risks.ts';
 import { changedObjects, changedParts, isUnderstood, routeKinds } from './unjudged.ts';
+import { essential } from '../../manifests/gap.ts';
 
-const nothingRendered = testGap('everything', {
-  id: 'untested/rendering',
-  subject: 'Nothing could be rendered, so nothing was tested',
-});
+const nothingRendered = essential(
+  testGap('everything', {
+    id: 'untested/rendering',
+    subject: 'Nothing could be rendered, so nothing was tested',
+  }),
+);
 
 export interface Planned {
   readonly groups: readonly PlannedGroup[];

@@ -66,7 +66,7 @@ export function accepts(baseline: Baseline, finding: Finding): boolean {
 export function baselineText(
   findings: readonly Finding[],
   previous: Baseline,
-  gaps: readonly { readonly id?: string; readonly isExisting?: true }[] = [],
+  gaps: readonly { readonly id?: string; readonly isExisting?: true; readonly isEssential?: true }[] = [],
   digestOf?: (id: string) => string,
 ): string {
   const entryFor = (id: string, { note }: Partial<Baseline[number]> = {}) => ({
@@ -84,8 +84,8 @@ export function baselineText(
         ),
         severity: one.severity,
       })),
-    ...gaps.flatMap(({ id, isExisting }) =>
-      id === undefined || isExisting === true
+    ...gaps.flatMap(({ id, isExisting, isEssential }) =>
+      id === undefined || isExisting === true || isEssential === true
         ? []
         : entryFor(
             id,

@@ -1,12 +1,13 @@
 import { sum } from '../../../src/base/lists.ts';
 import { accepts } from '../findings/baseline.ts';
-import type { Untested } from '../findings/coverage.ts';
+import { testGap, type Untested } from '../findings/coverage.ts';
 import type { Finding } from '../findings/finding.ts';
 import { mergeFindings, worstFirst } from '../findings/run-findings.ts';
 import { withVerdict, type Gate, type GroupResult, type TestReport } from '../test-report.ts';
 import type { PlannedGroup } from './plan-groups.ts';
 import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { idleNotes, isOfCopy } from '../findings/workload-coverage.ts';
+import { essential } from '../../manifests/gap.ts';
 
 export interface GroupReport {
   readonly group: PlannedGroup;
@@ -68,7 +69,11 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
       ...(reports.some((one) => one.verification !== undefined) && { verification }),
       groups: groups.map(resultOf),
       coverage,
-      untested: [...untested, ...(rest.change === undefined ? idleNotes(coverage) : [])],
+      untested: [
+        ...untested,
+        ...(rest.change === undefined ? idleNotes(coverage) : []),
+        ...measurementGaps(groups, rest, findings),
+      ],
       ...(rest.change && { change: rest.change }),
       seeds: total((one) => one.seeds),
       faults: Object.fromEntries(faults.map((kind) => [kind, total((one) => one.faults[kind])])),
@@ -89,6 +94,35 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
     },
     gate,
   );
+}
+
+/**
+ * Returns the gap of a test that has measured nothing, unless an error already fails it. With `--since`, nothing needs to
+ * be measured if the change affects no workload that runs.
+ */
+function measurementGaps(
+  groups: readonly GroupReport[],
+  { change }: TestReport,
+  findings: readonly Finding[],
+): readonly Untested[] {
+  const reports = groups.map(({ report }) => report);
+  const hasMeasured = reports.some(
+    ({ services, workloads, cronJobs, coverage }) =>
+      services.some(({ requests }) => requests > 0) ||
+      workloads.length + cronJobs.length + coverage.jobs.length > 0,
+  );
+  const isNeeded = change === undefined || reports.some(({ coverage }) => coverage.untested.length > 0);
+  const hasError = findings.some(({ severity, isAccepted }) => severity === 'error' && isAccepted !== true);
+  if (hasMeasured || !isNeeded || hasError) return [];
+  return [
+    essential(
+      testGap('everything', {
+        id: 'untested/everything',
+        subject: 'Nothing was measured',
+        remedy: 'close the other gaps, so that a workload runs',
+      }),
+    ),
+  ];
 }
 
 function findingsOf(groups: readonly GroupReport[]): readonly Finding[] {

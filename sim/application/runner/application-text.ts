@@ -177,14 +177,26 @@ function noteLines(
 }
 
 export function summaryLines(report: TestReport): readonly string[] {
-  const { groups, outcome, findings, services, workloads, cronJobs, cluster, seeds, verification, failOn } =
-    report;
+  const {
+    groups,
+    coverage,
+    outcome,
+    findings,
+    services,
+    workloads,
+    cronJobs,
+    cluster,
+    seeds,
+    verification,
+    failOn,
+  } = report;
   const open = findings.filter(({ isAccepted }) => isAccepted !== true);
   const accepted = findings.length - open.length;
   const subjects = countsText({
     Service: services.filter((one) => one.requests > 0).length,
     worker: workloads.length,
     CronJob: cronJobs.length,
+    ...(coverage.tested.length + cronJobs.length === 0 && { Job: coverage.jobs.length }),
   });
   const cached = groups.filter(({ isCached }) => isCached).length;
   const place =

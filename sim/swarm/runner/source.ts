@@ -5,7 +5,7 @@
 
 import { UserError } from '../../../src/base/user-error.ts';
 import { readScenarioPolicy, rebasePolicy } from '../../runner/read-policy.ts';
-import { scenarioThresholds, type ScenarioThresholds } from '../../runner/run-outcome.ts';
+import { forPartialRun, scenarioThresholds, type ScenarioThresholds } from '../../runner/run-outcome.ts';
 import { locateScenario, readScenarioText } from '../../runner/scenario-file.ts';
 import {
   baseDirectoryOf,
@@ -169,5 +169,7 @@ export function sourceThresholds(
   flags: FailFlags,
   scenario: Parameters<typeof scenarioThresholds>[1],
 ): ScenarioThresholds {
-  return scenarioThresholds(flags, source.type === 'swarm' ? { expect: { complete: false } } : scenario);
+  if (source.type !== 'swarm') return scenarioThresholds(flags, scenario);
+  const thresholds = scenarioThresholds(flags, { expect: { complete: false } });
+  return thresholds.gaps === 'none' ? forPartialRun(thresholds) : thresholds;
 }

@@ -197,6 +197,15 @@ describe('the verdict', () => {
     },
   );
 
+  it('does not pass without a measurement, whatever is accepted', async () => {
+    const input = [workload('missed')];
+    const baseline = gapsOf(await gate(input)).map((id) => ({ id }));
+    const report = await gate(input, { baseline, failOnGaps: 'none' });
+    expect(report).toMatchObject({ verdict: 'failed', outcome: 'incomplete' });
+    expect(gapsOf(report)).toContain('untested/everything');
+    expect(baselineText([], [], report.untested)).not.toContain('untested/everything');
+  });
+
   it('is incomplete if the runs ignore a suspected failure, until the gap or its warning is accepted', async () => {
     const container = { ports: [{ containerPort: 80 }], readinessProbe: { httpGet: { port: 8080 } } };
     const input = [workload('fine', { container })];
@@ -250,7 +259,7 @@ describe('the verdict', () => {
       outcome: 'incomplete',
       coverage: { untested: ['Cluster/default/shared'] },
     });
-    expect(gapsOf(report)).toEqual(['untested/Cluster/default/shared']);
+    expect(gapsOf(report)).toEqual(['untested/Cluster/default/shared', 'untested/everything']);
   });
 });
 

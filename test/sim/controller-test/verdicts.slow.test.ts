@@ -72,7 +72,13 @@ describe('the verdict of a controller test', () => {
   it.each([
     ['no fault happened', { strategies: ['stale', 'hide'] }, 'failed'],
     ['no fault happened', { failOn: 'error' }, 'failed'],
-    ['no fault happened', { failOnGaps: 'none' }, 'passed'],
+    ['no fault happened', { failOnGaps: 'none' }, 'failed'],
+    ['no fault happened', { accepted: ['untested/faults'] }, 'failed'],
+    [
+      'nothing that the controller creates was compared',
+      { strategies: ['crash'], ignore: ['*/part'], accepted: ['untested/creations'] },
+      'failed',
+    ],
     [
       'nothing that the controller creates was compared',
       { strategies: ['crash'], ignore: ['*/part'] },
@@ -89,6 +95,14 @@ describe('the verdict of a controller test', () => {
     expect(report).toMatchObject({ verdict, outcome: 'incomplete', untested: [reason] });
     expect(report.faults.reduce((count, { tried }) => count + tried, 0)).toBe(report.injectedFaults);
     expect(searchJunit(report)).toContain(`failures="${Number(verdict === 'failed')}"`);
+  });
+
+  it('reports an accepted ID that matches no gap', async () => {
+    const report = await searchOf(correct, [create], {
+      strategies: ['crash'],
+      accepted: ['untested/typo'],
+    }).run();
+    expect(report).toMatchObject({ outcome: 'passed', unusedBaseline: ['untested/typo'] });
   });
 
   it('waits for a write that only the first run was slow enough to reach', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { createGap } from '../../../sim/manifests/gap.ts';
-import { SweepOutcome } from '../../../sim/runner/run-outcome.ts';
+import { scenarioThresholds, SweepOutcome, withOutcome } from '../../../sim/runner/run-outcome.ts';
 import { acceptances, itemGaps, openGapFields } from '../../../sim/scenario/gaps.ts';
 
 const gap = createGap({ location: 'a.yaml:3', subject: 'cut had no effect', cause: 'no luck; try again' });
@@ -34,4 +34,46 @@ it('reports an entry as unused in a sweep only if no seed has its gap', () => {
     `seed 1: accepted "${gap.id}": ${gap.text}`,
     expect.stringMatching(/^"other" in `accept` matches no gap/),
   ]);
+});
+
+const item = (kind, name, tookEffect) => ({ kind, name, line: 1, tookEffect, reason: 'it was late' });
+const runOf = (effects, accept) => ({
+  verdict: 'passed',
+  violations: [],
+  ...openGapFields([...itemGaps('s', effects).values()], accept),
+});
+const accept = ['service api had no effect', 'lost-requests was not exercised'];
+
+it.each([
+  [
+    'failed',
+    'its only client',
+    [item('workload', 'service api', false), item('expectation', 'latency', true)],
+  ],
+  [
+    'failed',
+    'its only expectation',
+    [item('workload', 'kv', true), item('expectation', 'lost-requests', false)],
+  ],
+  [
+    'passed',
+    'one of two clients',
+    [item('workload', 'service api', false), item('workload', 'service db', true)],
+  ],
+])('a run has %s after accepting the gap of %s', (verdict, _, effects) => {
+  for (const expected of [{ accept }, { complete: false }]) {
+    const run = runOf(effects, expected.accept ?? []);
+    const report = withOutcome(run, scenarioThresholds({}, { expect: expected }));
+    expect([report.verdict, report.accept]).toEqual([verdict, undefined]);
+  }
+});
+
+it.each([
+  ['failed', [false, false]],
+  ['passed', [false, true]],
+])('a sweep has %s if its client took effect in %j', (verdict, results) => {
+  const sweep = new SweepOutcome(scenarioThresholds({}, { expect: { complete: false } }));
+  for (const [seed, result] of results.entries())
+    sweep.add({ seed, ...runOf([item('workload', 'service api', result)], accept) });
+  expect(sweep.result().verdict).toBe(verdict);
 });

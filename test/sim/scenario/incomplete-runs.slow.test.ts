@@ -52,7 +52,9 @@ it('does not show a run without checks as passed', async () => {
 const idle = {
   name: 'idle',
   cluster: { store: 1 },
-  expect: {},
+  workload: { kv: { clients: 1, keys: 1 } },
+  timeline: [{ at: '0s', miss: true }],
+  expect: { always: ['linearizable'] },
   duration: '1s',
   extensions: [{ actions: { miss: { perform: (_, { effect }) => effect('no luck') } } }],
 };
@@ -67,9 +69,21 @@ it('fails an incomplete test of the library, unless it opts out', async () => {
   );
   await expect(runScenario(idle, { failOn: 'all' })).rejects.toThrow('invalid failOn "all"');
   await assertScenario(idle, { failOnGaps: 'none' });
-  const lenient = { ...idle, expect: { complete: false } };
+  const lenient = { ...idle, expect: { ...idle.expect, complete: false } };
   await assertScenario(lenient, { seeds: 2, failOn: 'warning' });
   expect(await runScenario(lenient, { failOn: 'incomplete' })).toMatchObject(failure);
+});
+
+it('does not pass a scenario that measures nothing, whatever it accepts', async () => {
+  const accept = ['no check was exercised', 'the cluster was idle'];
+  const empty = { ...idle, workload: {}, timeline: [], expect: { accept, complete: false } };
+  for (const report of [
+    await runScenario(empty),
+    await sweepScenario(empty, { seeds: 2, failOnGaps: 'none' }),
+  ]) {
+    expect(report).toMatchObject({ ...failure, untested: [expect.stringContaining('cannot be accepted')] });
+    expect(report.accept).toBeUndefined();
+  }
 });
 
 it('accepts each gap by a name that outlasts a change of lines and seeds', async () => {
@@ -79,7 +93,7 @@ it('accepts each gap by a name that outlasts a change of lines and seeds', async
   ];
   const { accept } = await runScenario({ ...idle, timeline });
   expect(accept.slice(0, 2)).toEqual(['miss (1) had no effect', 'miss (2) had no effect']);
-  const moved = (entries) => ({ timeline, ...idle, expect: { accept: entries } });
+  const moved = (entries) => ({ ...idle, timeline, expect: { ...idle.expect, accept: entries } });
   expect(await sweepScenario(moved(accept), { seeds: 3 })).toMatchObject({
     verdict: 'passed',
     outcome: 'passed',

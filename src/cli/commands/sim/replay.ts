@@ -7,7 +7,7 @@ import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/runner/continuations.ts';
 import { renderRun } from '../../../../sim/runner/report-text.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
-import { acceptLines, withOutcome } from '../../../../sim/runner/run-outcome.ts';
+import { acceptLines, forPartialRun, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import {
   loadAnyScenario,
   selectSingleRun,
@@ -70,10 +70,11 @@ Examples:
       const report = await runAnyScenario(scenario, { seed, onLog, untilMillis });
       const hasStoppedEarly = report.simulatedMillis >= untilMillis;
       const stopped = `the run stopped at ${options.until}, before the final expectations and availability bounds`;
+      const thresholds = sourceThresholds(source, {}, scenario);
       // --until asks for a part of the run, so it accepts the gaps.
       const shown = withOutcome(
         hasStoppedEarly ? { ...report, untested: [...(report.untested ?? []), stopped] } : report,
-        sourceThresholds(source, hasStoppedEarly ? { failOnGaps: 'none' } : {}, scenario),
+        hasStoppedEarly ? forPartialRun(thresholds) : thresholds,
       );
       const lines = [renderRun(scenario, shown), ...acceptLines(shown)];
       process.stdout.write(`${options.json === true ? JSON.stringify(shown, null, 2) : lines.join('\n')}\n`);

@@ -12,7 +12,7 @@ import { readConfinedInput } from '../../../../host/files/confined-file.ts';
 import { usageError } from '../../../../host/options.ts';
 import type { TestOptions } from './options.ts';
 import { hasContent, testOutput, writeTestOutput } from './output.ts';
-import type { Gap } from '../../../../../sim/manifests/gap.ts';
+import { hasEssential, type Gap } from '../../../../../sim/manifests/gap.ts';
 
 /** The file that a printed command names if the test has no baseline. */
 const suggestedFile = 'accepted.yaml';
@@ -45,14 +45,14 @@ export class BaselineFile {
   /** Stores the IDs of `--accept` that the test has, so that a typing error is not stored. Returns the others. */
   save(gaps: readonly Partial<Gap>[], digestOf?: DigestOf): readonly string[] {
     if (this.#file === undefined || this.#added.length === 0) return [];
-    const ids = this.#added.filter((id) => gaps.some((gap) => gap.id === id));
+    const ids = this.#added.filter((id) => gaps.some((gap) => gap.id === id && gap.isEssential !== true));
     writeTestOutput('--baseline', this.#file, formatBaseline(this.#with(ids, digestOf)));
     return this.#added.filter((id) => !ids.includes(id));
   }
 
   /** Returns a report's field `accept` if the open gaps fail the test. `command` repeats the test. */
   acceptField(command: string, open: readonly Gap[], level: GapLevel): { readonly accept?: string } {
-    if (!failsForGaps(classifyGaps(open), level)) return {};
+    if (hasEssential(open) || !failsForGaps(classifyGaps(open), level)) return {};
     const ids = [...new Set(open.map(({ id }) => id))];
     const words = ['--baseline', this.#file ?? suggestedFile, ...ids.flatMap((id) => ['--accept', id])];
     return { accept: `${command.trimEnd()} ${commandLine(words)}` };
