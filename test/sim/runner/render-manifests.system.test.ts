@@ -272,6 +272,51 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     expect(Object.keys(loadFrom(repository(files)).gaps)).toEqual(names);
   });
 
+  it.each([
+    ['a directory', 'shop', sourceRef, 'shop/'],
+    ['an archive', 'shop', { kind: 'HelmRepository', name: 'r' }, ''],
+  ])('replaces the values of a chart in %s with its valuesFiles', (_, chart, source, prefix) => {
+    const valuesFiles = [`${prefix}first.yaml`, `${prefix}second.yaml`];
+    const root = repository({
+      'cluster/all.yaml': release('shop', { chart: { spec: { chart, sourceRef: source, valuesFiles } } }),
+      ...shop('shop', '{{ .Values.a }}-{{ .Values.b }}-{{ .Values.c }}'),
+      'shop/values.yaml': '{a: own, b: own, c: own}',
+      'shop/first.yaml': '{a: first, b: first}',
+      'shop/second.yaml': '{b: second}',
+      '../charts/README': '',
+    });
+    execFileSync('helm', ['package', '--destination=../charts', 'shop'], { cwd: root });
+    expect(loadFrom(root, withCharts).manifests[0].object.data.a).toBe('first-second-');
+  });
+
+  it.each([
+    [{ condition: 'cache.enabled' }, {}, []],
+    [{ condition: 'cache.enabled' }, { cache: { enabled: true } }, ['shop']],
+    [{ condition: 'unset.enabled' }, {}, ['shop']],
+    [{ tags: ['extra'] }, { tags: { extra: false } }, []],
+    [{}, {}, ['shop']],
+  ])('needs a dependency with %j and the values %j only if that is enabled', (fields, values, names) => {
+    const dependency = {
+      name: 'redis',
+      alias: 'cache',
+      version: '4.x',
+      repository: 'https://example.com',
+      ...fields,
+    };
+    const { gaps, manifests } = loadFrom(
+      repository({
+        'cluster/all.yaml': release('shop', { values }),
+        ...shop('shop'),
+        'shop/Chart.yaml': { apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies: [dependency] },
+        'shop/values.yaml': 'cache: {enabled: false}',
+      }),
+    );
+    expect(gaps).toEqual(
+      Object.fromEntries(names.map((name) => [name, expect.stringContaining('helm pull redis')])),
+    );
+    expect(manifests).toHaveLength(1 - names.length);
+  });
+
   it('has a gap for the default of a variable whose value is unknown', () => {
     const postBuild = { substituteFrom: [{ kind: 'Secret', name: 'outside' }] };
     const { catalog } = loadFrom(

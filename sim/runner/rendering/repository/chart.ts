@@ -10,11 +10,12 @@ import { isDirectory } from '../../../../src/host/files/manifest-directory.ts';
 import { repeatedKey } from '../../../manifests/notices.ts';
 import type { Document } from '../../../manifests/rendering.ts';
 import { chartSources } from '../chart-sources.ts';
-import { satisfies, chartsBelow, type RemoteChart } from './chart-store.ts';
+import { satisfies, chartsBelow, UnavailableChart, type RemoteChart } from './chart-store.ts';
 import { entriesBelow } from './checkout.ts';
 import { helmTemplate, type TemplateOptions } from './helm-template.ts';
 import { Rejection, type Files } from './tools.ts';
 import { parseMaps, type Workspace } from './workspace.ts';
+import { MissingDependencies } from './missing-dependencies.ts';
 
 const dependenciesMax = 100;
 /** Helm's limit. */
@@ -24,6 +25,8 @@ export interface Chart {
   readonly path: string;
   /** Whether it is in the repository, as opposed to the directory of `--charts`. */
   readonly isLocal: boolean;
+  /** Replaces the text of the chart's `values.yaml`. */
+  readonly defaults?: string;
 }
 
 /** `location` is where the input names the chart. */
@@ -63,12 +66,15 @@ export function renderChart(
   options: TemplateOptions,
   location: string,
 ): readonly Document[] {
-  const { files, added } = collect(workspace, chart, location);
+  const { files, added, missing } = collect(workspace, chart, location);
+  if (chart.defaults !== undefined) replaceDefaults(files, chart.defaults);
   const root = workspace.shown(chart.path);
   if ([...workspace.placeholders].some((one) => options.values.join().includes(one))) workspace.lacks();
   if (chart.isLocal) Object.assign(workspace.sources, chartSources(root, chart.path));
   const flags = [...options.flags, ...[...workspace.apiVersions].map((one) => `--api-versions=${one}`)];
-  const { documents, notice, repeatedKeys } = helmTemplate(workspace.tools, files, { ...options, flags });
+  const { documents, notice, repeatedKeys } = missing.render(() =>
+    helmTemplate(workspace.tools, files, { ...options, flags }),
+  );
   if (notice !== '') workspace.notices.add(`${chart.isLocal ? root : location}: ${notice}`);
   for (const at of repeatedKeys)
     workspace.notices.add(repeatedKey(chart.isLocal ? join(root, at) : `${location}: ${at}`));
@@ -80,6 +86,15 @@ export function renderChart(
     const isEditable = chart.isLocal && dependency === undefined;
     return { ...one, file: join(root, one.file), ...(!isEditable && { location }) };
   });
+}
+
+function replaceDefaults(files: Files, text: string): void {
+  const archive = files.get('chart.tgz');
+  files.delete('chart.tgz');
+  for (const [name, content] of archive === undefined ? [] : unpack(Buffer.from(archive)))
+    if (/^[^/]+\/.*[^/]$/.test(name))
+      files.set(join('chart', join('/', name.slice(name.indexOf('/')))), content);
+  files.set('chart/values.yaml', text);
 }
 
 /** A values file usually has an entry for each dependency, and for each Application of a chart of them. */
@@ -97,7 +112,12 @@ function entryOf(name: string | undefined, values: string, location: string): st
 }
 
 /** Does the work of `helm dependency build` on a copy. `added` has the names of the dependencies that it adds. */
-function collect(workspace: Workspace, main: Chart, location: string): { files: Files; added: string[] } {
+function collect(
+  workspace: Workspace,
+  main: Chart,
+  location: string,
+): { files: Files; added: string[]; missing: MissingDependencies } {
+  const missing = new MissingDependencies();
   const files: Files = new Map();
   const added: string[] = [];
   const charts = [{ ...main, target: 'chart' }];
@@ -115,7 +135,7 @@ function collect(workspace: Workspace, main: Chart, location: string): { files: 
     const list = files.has(join(target, 'requirements.yaml')) ? 'requirements' : 'Chart';
     const [metadata, lock] = [parse(`${list}.yaml`), parse(`${list}.lock`)];
     const present = new Set(chartsBelow(join(path, 'charts')).map(({ name }) => name));
-    const count = charts.length;
+    const [count, fileCount] = [charts.length, files.size];
     const dependencies = listOf(metadata['dependencies'])
       .map(mapOf)
       .map((dependency) => {
@@ -126,7 +146,7 @@ function collect(workspace: Workspace, main: Chart, location: string): { files: 
           .map(mapOf)
           .find((one) => one['name'] === name && satisfies(textOf(one['version']), range));
         const sibling = /^file:\/\/(.*)/.exec(url)?.[1];
-        const { version, ...chart } =
+        const find = (): Chart & { readonly version: string } =>
           sibling === undefined
             ? remoteChart(workspace, { name, url, version: textOf(locked?.['version'] ?? range) }, location)
             : {
@@ -134,6 +154,18 @@ function collect(workspace: Workspace, main: Chart, location: string): { files: 
                 isLocal,
                 version: range,
               };
+        let found: ReturnType<typeof find>;
+        try {
+          found = find();
+        } catch (error) {
+          if (
+            !(error instanceof UnavailableChart) ||
+            (dependency['condition'] ?? dependency['tags']) === undefined
+          )
+            throw error;
+          return { ...dependency, version: missing.add(files, target, name, error) };
+        }
+        const { version, ...chart } = found;
         if (added.push(textOf(dependency['alias'] ?? name)) > dependenciesMax)
           throw new Error(`the chart has more than ${dependenciesMax} dependencies, or they form a cycle`);
         if (!charts.slice(count).some((one) => one.path === chart.path))
@@ -141,8 +173,8 @@ function collect(workspace: Workspace, main: Chart, location: string): { files: 
         return { ...dependency, version };
       });
     // Helm ignores the alias and the condition of a dependency whose version differs.
-    if (charts.length > count)
+    if (charts.length > count || files.size > fileCount)
       files.set(join(target, `${list}.yaml`), JSON.stringify({ ...metadata, dependencies }));
   }
-  return { files, added };
+  return { files, added, missing };
 }

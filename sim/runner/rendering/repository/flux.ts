@@ -174,7 +174,10 @@ function substitutionOf(deployer: Deployer): ((text: string) => string) | undefi
 export function renderHelmRelease(deployer: Deployer): Deployed {
   const { workspace, document, subject, spec } = deployer;
   workspace.checkFields(subject, 'spec.', spec, releaseFields);
-  const { chart, values } = chartOf(deployer);
+  const { chart: own, values } = chartOf(deployer);
+  // Unlike Helm, Flux replaces the chart's `values.yaml` with its `valuesFiles`.
+  const defaults = values.shift();
+  const chart = defaults === undefined ? own : { ...own, defaults };
   const flags =
     fieldAt(spec, 'install', 'disableSchemaValidation') === true ? ['--skip-schema-validation'] : [];
   let location = workspace.locate(document, ['spec', 'values']);
