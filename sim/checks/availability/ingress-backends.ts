@@ -15,6 +15,11 @@ export interface Backend {
   readonly weight: number;
 }
 
+interface Reference {
+  readonly kind?: string;
+  readonly metadata: { readonly namespace?: string | undefined; readonly name: string };
+}
+
 /** One way in which a request can match a rule of a route. */
 export interface RouteMatch {
   /** Empty ones match every request. */
@@ -171,15 +176,20 @@ export function unroutableBackends(state: ClusterState): readonly Diagnosis[] {
   );
 }
 
-export function isGranted(route: ApiObject, { metadata }: ApiObject, state: ClusterState): boolean {
+/** Reports whether a ReferenceGrant allows an object of the Gateway API to refer to a Service or Secret of another namespace. */
+export function isGranted(from: Reference, to: Reference, state: ClusterState): boolean {
   return state.list({ group: gatewayGroup, kind: 'ReferenceGrant' }).some((grant) => {
     const items = (side: string) => listOf(mapOf(mapOf(grant)['spec'])[side]).map(mapOf);
     return (
-      grant.metadata.namespace === metadata.namespace &&
+      grant.metadata.namespace === to.metadata.namespace &&
       items('from').some(
-        ({ kind, namespace }) => kind === route.kind && namespace === route.metadata.namespace,
+        ({ group, kind, namespace }) =>
+          group === gatewayGroup && kind === from.kind && namespace === from.metadata.namespace,
       ) &&
-      items('to').some(({ kind, name = metadata.name }) => kind === 'Service' && name === metadata.name)
+      items('to').some(
+        ({ group = '', kind, name = to.metadata.name }) =>
+          group === '' && kind === to.kind && name === to.metadata.name,
+      )
     );
   });
 }

@@ -34,7 +34,7 @@ import { stringsIn } from '../../manifests/placeholders.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import { ControllerCandidates } from './controller-candidates.ts';
 import type { Evidence } from './evidence.ts';
-import { attachedRules } from './gateway-listeners.ts';
+import { attachedRules, whyNotListening } from './gateway-listeners.ts';
 import { isGranted, listRoutes, type Backend } from './ingress-backends.ts';
 import {
   isExposed,
@@ -53,6 +53,7 @@ import {
   rulesOf,
   urlOf,
   urlText,
+  type Requirement,
   type Rule,
   type Url,
 } from './route-rules.ts';
@@ -312,18 +313,22 @@ export class OutsidePath {
         subject: `${urlText(other)} lost its route, but the client of ${label} requests ${urlText(url)}`,
         remedy: 'add a client with its `host` and `path`',
       });
+    const listening = rules.filter((rule) => whyNotListening(rule, url) === undefined);
     const reached = bestRules(
-      rules.filter(({ entrance }) => entrance === url.entrance),
+      listening.filter(({ entrance }) => entrance === url.entrance),
       url,
     );
     this.#matching =
       reached.length > 0
         ? reached
         : bestRules(
-            rules.filter(({ backends }) => backends.length > 0),
+            listening.filter(({ backends }) => backends.length > 0),
             url,
           );
     const [rule] = this.#matching;
+    const [cutOff] = rule === undefined ? bestRules(rules, url) : [];
+    const reason = cutOff && whyNotListening(cutOff, url);
+    if (reason !== undefined) return closed(cutOff!.route, reason);
     if (rule === undefined) return this.#unmatched(url, service);
     const { route, backends } = rule;
     const title = `${route.kind} ${route.metadata.name}`;
@@ -354,8 +359,24 @@ export class OutsidePath {
       else if (!hasAnswered && !this.#seen.has(key)) this.#assumed.add(key);
       else if (this.#seen.has(key) || !(this.#assumed.has(key) || isServed))
         return closed(route, `${title} needs ${key}, which does not exist`);
+      if (required.kind === 'Secret' && !this.#mayUse(rule, required))
+        return closed(route, `no ReferenceGrant allows Gateway ${rule.parent!.name} to use ${key}`);
     }
     return undefined;
+  }
+
+  /** The grant for a certificate is assumed while the input has neither the Secret nor, at any time, the grant. */
+  #mayUse({ parent }: Rule, secret: Requirement): boolean {
+    if (parent === undefined || parent.namespace === secret.namespace) return true;
+    const [from, to] = [
+      { kind: parent.kind, metadata: parent },
+      { kind: secret.kind, metadata: secret },
+    ];
+    const key = `ReferenceGrant for ${secret.namespace}/${secret.name}`;
+    if (!isGranted(from, to, this.#evidence.state))
+      return !this.#seen.has(key) && !this.#seen.has(`Secret ${secret.name}`);
+    this.#seen.add(key);
+    return true;
   }
 
   #checkBackend(route: ApiObject, { namespace, name, port }: Backend, url: Url): RequestFailure | undefined {

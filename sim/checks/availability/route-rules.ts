@@ -21,8 +21,12 @@ export interface Rule extends RouteMatch {
   readonly route: ApiObject;
   /** The Gateway and port at which it receives requests. Empty for an Ingress. */
   readonly entrance: string;
-  /** The Gateway, the route's reference to it, and its listener if it exists. */
-  readonly parent?: Requirement & { readonly reference: JsonMap; readonly listener?: JsonMap };
+  /** The Gateway, the route's reference to it, and its listener if it exists, with the others on that port. */
+  readonly parent?: Requirement & {
+    readonly reference: JsonMap;
+    readonly listener?: JsonMap;
+    readonly neighbours?: readonly JsonMap[];
+  };
 }
 
 /** An object without which a route does not work. */

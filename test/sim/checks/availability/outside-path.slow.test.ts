@@ -294,6 +294,59 @@ describe('a route of the Gateway API', () => {
     expect(violations[0].message).toContain(cause);
   });
 
+  const group = 'gateway.networking.k8s.io';
+  const inShared = (one) => ({ ...one, metadata: { ...one.metadata, namespace: 'shared' } });
+  const grant = (from, to) =>
+    inShared(
+      gatewayApi('ReferenceGrant', 'g', {
+        from: [{ group, namespace: 'default', ...from }],
+        to: [{ group: '', ...to }],
+      }),
+    );
+  const http = { name: 'a', port: 80, protocol: 'HTTP' };
+  const https = {
+    ...http,
+    protocol: 'HTTPS',
+    tls: { certificateRefs: [{ name: 'tls', namespace: 'shared' }] },
+  };
+  const edge = (...listeners) => gatewayApi('Gateway', 'edge', { gatewayClassName: 'any', listeners });
+  const secured = [
+    edge(https),
+    inShared(object('v1', 'Secret', 'tls')),
+    grant({ kind: 'Gateway' }, { kind: 'Secret' }),
+  ];
+  const ofSecret = 'no ReferenceGrant allows Gateway edge to use Secret tls';
+  const onlyA = gatewayApi('HTTPRoute', 'web', {
+    parentRefs: [{ name: 'edge', sectionName: 'a' }],
+    hostnames: ['shop.example'],
+    rules: [plain],
+  });
+  const kinds = [{ group: 'example.com', kind: 'HTTPRoute' }];
+
+  it.each([
+    [ofSecret, secured, grant({ kind: 'Gateway', namespace: 'other' }, { kind: 'Secret' })],
+    [ofSecret, secured, grant({ kind: 'Gateway', group: 'example.com' }, { kind: 'Secret' })],
+    [ofSecret, secured, grant({ kind: 'Gateway' }, { kind: 'Secret', group: 'example.com' })],
+    ['no listener of a Gateway accepts', [edge(http)], route([plain], { group: 'example.com' })],
+    ['no listener of a Gateway accepts', [edge(http)], edge({ ...http, allowedRoutes: { kinds } })],
+    ['conflict on port 80', [edge(http)], edge(http, { ...http, name: 'b', protocol: 'TCP' })],
+    [
+      'the more specific one has no rule',
+      [edge(http)],
+      edge(http, { ...http, name: 'b', hostname: '*.example' }),
+    ],
+    [
+      undefined,
+      [edge(http)],
+      edge(http, { ...http, name: 'b', protocol: 'UDP' }, { ...http, name: 'c', hostname: 'b.example' }),
+    ],
+  ])('follows a change of a reference or a listener: %s (%#)', async (cause, given, apply) => {
+    const all = [object('v1', 'Namespace', 'shared'), ...web, ...given, onlyA];
+    const { violations, services } = await runStep(all, { apply });
+    expect(services[0].status).toBe('measured');
+    expect(violations.map(({ message }) => message)).toEqual(cause ? [expect.stringContaining(cause)] : []);
+  });
+
   it('has a gap for an unread field only in the rule that the client uses', async () => {
     const other = { matches: [{ path: { value: '/old' } }], filters: [{ type: 'RequestRedirect' }] };
     const { untested } = await runStep(objects, {
