@@ -1,25 +1,4 @@
-import {
-  supportedEverywhere,
-  hostsOf,
-  processEffect,
-  rolesOf,
-  rolesSchema,
-  type PortableAction,
-  type Roles,
-} from './action.ts';
-import { hostFault } from './footprint.ts';
+import { signalAction } from './main-process.ts';
 
 /** `kill: leader` sends SIGKILL to the host's main process. The page cache and child processes survive. */
-export const kill: PortableAction<Roles> = {
-  name: 'kill',
-  ...hostFault,
-  schema: rolesSchema,
-  roles: rolesOf,
-  real: supportedEverywhere,
-  perform(value, context) {
-    const hosts = hostsOf(value, context);
-    const effect = processEffect(hosts);
-    for (const host of hosts) host.kill();
-    return { hosts, effect };
-  },
-};
+export const kill = signalAction('kill', 'kill-containers', (host) => host.kill());

@@ -56,7 +56,7 @@ function hostFaults(pick: (context: FaultContext) => unknown): Record<string, Cl
     fault(weight, (context) => [[soonMillis(context.random), start(pick(context), context.random)]]);
   return {
     crash: lasting(1, (host, random) => ({ crash: { host, silently: random.chance(0.3) } }), 'restart'),
-    kill: lasting(1, (host) => ({ kill: host }), 'restart'),
+    kill: lasting(1, (host) => ({ kill: { host } }), 'restart'),
     cut: lasting(1.5, (host) => ({ cut: host }), 'heal'),
     'bad network': lasting(
       0.3,

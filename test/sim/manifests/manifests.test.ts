@@ -261,7 +261,9 @@ duration: 1s`;
   it.each([
     ['crash: {zone: b}', 'there is no zone b; use a'],
     ['crash: {zone: a, pod: db-0}', 'exactly one of zone, nodes, pod and pods'],
-    ['kill: {pod: db-x}', 'nothing in `objects` creates a pod db-x'],
+    ['kill: {host: {pod: db-x}}', 'nothing in `objects` creates a pod db-x'],
+    ['kill: {pod: db-0}', '`kill-containers: {pod: db-0}` for the pods, or `kill: {host: {pod: db-0}}`'],
+    ['terminate: [agent-1, {pod: db-0}]', 'write `delete: {pod: db-0}` for the pods'],
     ['kill-containers: {pod: db-0, container: d}', 'the pods have no container d; use c'],
     ['scale: {statefullset: db, replicas: 1}', 'did you mean statefulset?'],
     ['scale: {widget: w, replicas: 1}', 'has no scale subresource'],
