@@ -47,6 +47,11 @@ export class HostPath implements TargetPath {
     return this.#cut;
   }
 
+  /** The number of faults with timers that the path has had since it was last healed. */
+  get recurringFaultCount(): number {
+    return this.#spells.size;
+  }
+
   cut(): void {
     this.#change(() => (this.#cut = true));
   }

@@ -1,6 +1,9 @@
 /** What the parts of a real run on servers and agents, such as workloads and faults, can use of it. */
 
 import type { ApiClient } from '../../src/client/api-client.ts';
+import type { Observations, ObservedClient } from '../checks/evidence/observations.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
+import type { Performed } from '../scenario/actions/action.ts';
 import type { ObservationBus, Violation } from '../cluster/observations.ts';
 import type { ItemEffect } from '../scenario/effects.ts';
 import type { Scenario, Step } from '../scenario/scenario.ts';
@@ -49,6 +52,9 @@ export interface LivePart {
   run?(): Promise<void>;
   /** While this is false, the first step waits, for a few seconds at most. */
   readonly haveResponded?: boolean;
+  stepStarted?(step: Step): void;
+  /** `performed` is undefined if the step has failed or was skipped. */
+  stepEnded?(step: Step, performed: Performed<TargetHost> | undefined): void;
   /** Called when the timeline and the duration are over, before any fault is cleared. */
   timelineEnded?(): Promise<void> | void;
   /** Called after the final expectations are decided, while the cluster still runs, unless the run ended early. */
@@ -62,6 +68,10 @@ export interface PartResult {
   readonly effects?: readonly ItemEffect[];
   /** The operations of its clients, for the viewer. */
   readonly calls?: readonly RecordedCall[];
+  /** Its clients of the application, each of which must have run during every fault. */
+  readonly clients?: readonly ObservedClient[];
+  /** What the faults have hit. At most one part has it. */
+  readonly observations?: Omit<Observations, 'clients'>;
   /** Further fields of the report. */
   readonly report?: Partial<RealReport>;
 }

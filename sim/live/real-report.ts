@@ -1,5 +1,6 @@
 import type { CheckerName } from '../checks/checkers/registry.ts';
 import type { DataReport } from '../checks/data/data-report.ts';
+import type { FaultCounts } from '../checks/evidence/fault-counts.ts';
 import { MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Violation } from '../cluster/observations.ts';
 import { CommandFailure } from '../scenario/actions/exec.ts';
@@ -23,6 +24,8 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly notes: readonly string[];
   /** The result of each entry of the workloads `set` and `register`. */
   readonly data?: readonly DataReport[];
+  /** What each fault has hit, and which clients ran during it. Present if the run has clients of an application. */
+  readonly evidence?: readonly FaultCounts[];
   /** What ran for each image. */
   readonly images?: readonly RunImage[];
   /** The directory with the run's logs and history. A temporary one remains only after a failure. */

@@ -1,6 +1,7 @@
 import { quote } from '../../src/base/shell.ts';
 import { serviceLines } from '../checks/availability/service-text.ts';
 import { dataLines } from '../checks/data/data-report.ts';
+import { faultLine } from '../checks/evidence/fault-verdict.ts';
 import { effectLines, labelled, verdictText, violationLines } from '../runner/report-text.ts';
 import { metricLines } from '../scenario/metrics/metric-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -49,6 +50,7 @@ export function renderReal(scenario: Scenario, report: RealReport, title?: strin
     ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
     ...labelled('metrics', metricLines(report.metrics)),
     ...serviceLines(report.services),
+    ...labelled('hit', (report.evidence ?? []).map(faultLine)),
     ...labelled('writes', (report.data ?? []).flatMap(dataLines)),
     ...violationLines(report),
   ].join('\n');

@@ -6,6 +6,8 @@ import { nodeCommand } from '../../src/platform/os/process/signals.ts';
 import type { TargetHost } from '../engine/fault-target.ts';
 import { outsideHost } from '../checks/availability/service-workload.ts';
 import { boundCheckers } from '../checks/checkers/bounds.ts';
+import { countFaults } from '../checks/evidence/fault-counts.ts';
+import { withEvidence } from '../checks/evidence/fault-verdict.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
@@ -21,7 +23,8 @@ import { awaitSettled } from './await-settled.ts';
 import type { CreateParts, LiveAccess, LivePart, PartResult, StepTimes } from './live-access.ts';
 import { liveParts } from './live-parts.ts';
 import { runExecStep } from './data/exec-step.ts';
-import type { ExecContext } from '../scenario/actions/exec.ts';
+import type { Performed } from '../scenario/actions/action.ts';
+import { exec, type ExecContext } from '../scenario/actions/exec.ts';
 import { LiveObjects } from './live-objects.ts';
 import { HistoryCollector } from '../checks/checkers/offline/history-collector.ts';
 import { coverageOf } from '../scenario/run-coverage.ts';
@@ -276,6 +279,9 @@ class LiveRun {
     const meter = new ClientMeter();
     this.#check([...replayed, this.#responses, meter, ...(this.#record ? [this.#record.storeObserver] : [])]);
     const all = [...replayed, ...expectations.checkers];
+    const observations = this.#results.find((one) => one.observations)?.observations;
+    const clients = this.#results.flatMap((one) => one.clients ?? []);
+    const evidence = observations && countFaults({ ...observations, clients });
     const redact = (text: string): string => this.#record?.redact(text) ?? text;
     const violations = [
       ...this.#violations,
@@ -292,7 +298,9 @@ class LiveRun {
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations: violations.map(withCheckerRequirement),
       ...coverageOf(all, violations, expectations.emptySelections, this.#scenario, {
-        effects: expect.checksEffects ? this.#effects(all, skippedCheckers) : undefined,
+        effects: expect.checksEffects
+          ? withEvidence(this.#effects(all, skippedCheckers), evidence ?? [])
+          : undefined,
         gaps: [...this.#gaps, ...bus.state.gaps],
       }),
       metrics: { ...meter.metricsFor(this.#scenario), ...serviceMetrics(this.#measured?.services) },
@@ -307,6 +315,7 @@ class LiveRun {
       probes: {},
       notices: [...notices, ...this.#notices],
       skippedCheckers,
+      ...(evidence && { evidence }),
       ...this.#measured,
       ...(Object.assign({}, ...this.#results.map(({ report }) => report)) as Partial<RealReport>),
     };
@@ -394,14 +403,17 @@ class LiveRun {
           runCommand: (one, context) => runExecStep(one, context, live),
         };
         this.#stepTimes.add(times);
+        for (const part of this.#parts) part.stepStarted?.(step);
+        let performed: Performed<TargetHost> | undefined;
         try {
           const client = step.user === undefined ? api : hosts?.apiClient(0, step.user);
-          return await performLive(step, { ...stage, ...procedures, ...commands }, client);
+          return (performed = await performLive(step, { ...stage, ...procedures, ...commands }, client));
         } catch (error) {
           this.#stepTimes.delete(times);
           throw error;
         } finally {
           times.endMillis = cluster.now;
+          for (const part of this.#parts) part.stepEnded?.(step, performed);
         }
       },
       refreshRoles: () => this.#findLeader(cluster).then(() => this.#readObjects(cluster)),
@@ -491,8 +503,9 @@ class LiveRun {
     const services = this.#services;
     this.#services = undefined;
     // Clients that have not started would report their Services as missing.
-    if (services !== undefined && this.#settleMillis !== undefined)
-      this.#measured = { services: await services.stop() };
+    if (services === undefined || this.#settleMillis === undefined) return;
+    this.#measured = { services: await services.stop() };
+    this.#results.push({ clients: services.observedClients });
   }
 
   /**
@@ -515,8 +528,10 @@ class LiveRun {
       );
     else {
       const last = timeline.disruptions.at(-1)?.step;
+      const final = this.#scenario.timeline.at(-1);
       const isOngoing =
-        last !== undefined && last === this.#scenario.timeline.at(-1) && last.action.isOperation !== true;
+        (last !== undefined && last === final && last.action.isOperation !== true) ||
+        (final?.action === exec && this.#services !== undefined);
       const mayEndEarly = cluster.agents.length > 0 && !timeline.hasFaults() && !isOngoing;
       const leastMillis = last === undefined ? 0 : timeline.lastStepMillis + propagationMillis;
       const isAtRest = (): boolean =>
@@ -525,8 +540,23 @@ class LiveRun {
         await this.#platform.clock.sleep(pollMillis);
     }
     const until = cluster.now + reactionMillisMax;
-    while (this.#services?.hasOutage === true && cluster.now < until)
+    // A rollout may be meant to stall, but the pods that a fault has stopped must return.
+    const awaitsPods =
+      this.#services !== undefined &&
+      !timeline.hasFaults() &&
+      [...this.#stepTimes].some(({ step }) => step.action === exec || step.action.isOperation !== true);
+    const isUnsettled = (): boolean => awaitsPods && whyUnsettled(this.#live.bus.state) !== undefined;
+    while ((this.#services?.hasOutage === true || isUnsettled()) && cluster.now < until)
       await this.#platform.clock.sleep(pollMillis);
+    if (isUnsettled())
+      this.#gaps.push(
+        createGap({
+          location: `${file}:${lineAt(['duration'])}`,
+          subject: 'the run ended before the application had settled again',
+          cause: must(whyUnsettled(this.#live.bus.state)).message,
+          remedy: 'increase `duration`',
+        }),
+      );
     if (this.#services?.hasOutage === true)
       this.#gaps.push(
         createGap({

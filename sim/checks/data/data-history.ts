@@ -19,6 +19,8 @@ export interface DataOperation {
   readonly value?: string;
   /** Why the command did not succeed. */
   readonly error?: string;
+  /** The end of what an acknowledged write printed, if anything. */
+  readonly output?: string;
   /** For a read of a set: the number of its lines. */
   readonly count?: number;
 }

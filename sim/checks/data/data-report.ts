@@ -2,9 +2,10 @@
 
 import type { Violation } from '../../cluster/observations.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
-import { isAcknowledged, isWrite, type DataOperation } from './data-history.ts';
+import { isAcknowledged, isWrite, type DataOperation, type Write } from './data-history.ts';
+import type { DataCounts } from './data-verdict.ts';
 import type { RegisterVerdict } from './register-checker.ts';
-import type { SetComparison } from './set-checker.ts';
+import type { Disagreement, SetComparison } from './set-checker.ts';
 
 export interface StartedStep {
   readonly action: string;
@@ -43,22 +44,32 @@ export interface DataReport {
   /** Both are present if a set had a final read. */
   readonly lost?: readonly LostValue[];
   readonly unexpected?: readonly string[];
+  /** What the lost writes printed, if no other acknowledged write did. */
+  readonly lostOutput?: string;
+  readonly disagreement?: Disagreement;
+  /** Absent if the run ended before the final reads. */
+  readonly observed?: DataCounts;
   /** Present if the history of a register was decided. */
   readonly isLinearizable?: boolean;
 }
 
 const errorsShownMax = 3;
+/** If the writes that were kept printed more different texts, another one means nothing. */
+const usualOutputsMax = 3;
 const valuesShownMax = 5;
 const valueLengthMax = 80;
+
+interface Checked {
+  readonly set?: SetComparison | undefined;
+  readonly register?: RegisterVerdict | undefined;
+  readonly observed?: DataCounts | undefined;
+}
 
 export function dataReportOf(
   workload: string,
   history: readonly DataOperation[],
   steps: readonly StartedStep[],
-  {
-    set,
-    register,
-  }: { readonly set?: SetComparison | undefined; readonly register?: RegisterVerdict | undefined },
+  { set, register, observed }: Checked,
 ): DataReport {
   const writes = history.filter(isWrite);
   const lost = set?.lost.map(({ value, completedMillis, pod, node }) => ({
@@ -78,6 +89,7 @@ export function dataReportOf(
     .map(([text, { length }]) => ({ text, count: length }))
     .toSorted((a, b) => b.count - a.count)
     .slice(0, errorsShownMax);
+  const lostOutput = set && findLostOutput(writes, set);
   return {
     workload,
     ...countWrites(writes),
@@ -89,20 +101,29 @@ export function dataReportOf(
       lost: lost?.filter((one) => one.step === step).length ?? 0,
     })),
     ...(set && lost && { lost, unexpected: set.unexpected }),
+    ...(lostOutput && { lostOutput }),
+    ...(set?.disagreement && { disagreement: set.disagreement }),
+    ...(observed && { observed }),
     ...(register && register.type !== 'undecided' && { isLinearizable: register.type === 'linearizable' }),
   };
 }
 
 export function setViolations(
-  { workload, acknowledged, lost = [], unexpected = [] }: DataReport,
-  { read, isCurrent }: SetComparison,
+  { workload, acknowledged, lost = [], unexpected = [], lostOutput }: DataReport,
+  { read, isCurrent, disagreement }: SetComparison,
 ): readonly Violation[] {
   const groups = [...Map.groupBy(lost, ({ step }) => step)].map(([step, values]) => {
     const [from, to] = [values[0]!, values.at(-1)!].map((one) => secondsText(one.acknowledgedMillis, 1));
     const pods = listText([...new Set(values.map(({ pod, node }) => `${pod} on ${node}`))]);
     return `${values.length} acknowledged ${from === to ? `at ${from}` : `from ${from} to ${to}`}, ${phaseText(step)}, to ${pods}`;
   });
-  const caveat = isCurrent ? '' : '; that read had no later write either, so it may be stale or cut short';
+  const caveat = [
+    !isCurrent && '; that read had no later write either, so it may be stale or cut short',
+    disagreement && `; ${disagreementText(disagreement)}`,
+    lostOutput && `; only lost writes printed \`${lostOutput}\`, so \`add\` may exit with 0 after an error`,
+  ]
+    .filter(Boolean)
+    .join('');
   const messages = [
     lost.length > 0 &&
       `${lost.length} of ${acknowledged} acknowledged writes are missing from the final read in ${read.pod}: ${groups.join('; ')}; the values are ${listText(lost.map(({ value }) => value))}${caveat}`,
@@ -143,7 +164,7 @@ export function registerViolations(
 
 /** Returns the lines of one workload for the text report. */
 export function dataLines(report: DataReport): readonly string[] {
-  const { workload, acknowledged, failed, reads, lost, isLinearizable, errors, phases } = report;
+  const { workload, acknowledged, failed, reads, lost, isLinearizable, errors, phases, observed } = report;
   const order =
     isLinearizable === undefined ? '' : `, ${reads} reads, ${isLinearizable ? '' : 'not '}linearizable`;
   return [
@@ -153,7 +174,31 @@ export function dataLines(report: DataReport): readonly string[] {
         `  ${phaseText(one.step)}: ${one.acknowledged} acknowledged, ${one.failed} failed${lost ? `, ${one.lost} lost` : ''}`,
     ),
     ...errors.map(({ count, text }) => `  ${count} of the failed writes ${text}`),
+    ...(observed === undefined ? [] : [`  ${observedText(observed)}`]),
   ];
+}
+
+function observedText({ recoveryMillis, writesAfterRecovery, podsRead, podsUnread }: DataCounts): string {
+  const recovery =
+    recoveryMillis === undefined
+      ? 'without a recovery'
+      : `after the recovery from ${secondsText(recoveryMillis, 1)}`;
+  return `${recovery}: ${writesAfterRecovery} acknowledged, and ${podsRead} of ${podsRead + podsUnread.length} client pods read`;
+}
+
+function disagreementText({ reads, missingFromAll }: Disagreement): string {
+  const byPod = [...Map.groupBy(reads, ({ pod }) => pod)].map(
+    ([pod, own]) => `${own.map(({ missing }) => missing).join('/')} in ${pod}`,
+  );
+  return `the last reads disagree: they lack ${listText(byPod)}, and ${missingFromAll} values are missing from all of them`;
+}
+
+function findLostOutput(writes: readonly Write[], { lost }: SetComparison): string | undefined {
+  const outputOf = ({ output = '', value }: Write): string => output.replaceAll(value, '$VALUE');
+  const values = new Set(lost.map(({ value }) => value));
+  const usual = new Set(writes.filter((one) => isAcknowledged(one) && !values.has(one.value)).map(outputOf));
+  if (usual.size === 0 || usual.size > usualOutputsMax) return undefined;
+  return lost.map(outputOf).find((output) => output !== '' && !usual.has(output));
 }
 
 function countWrites(writes: readonly DataOperation[]): Pick<Phase, 'acknowledged' | 'failed'> {

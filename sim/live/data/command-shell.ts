@@ -20,15 +20,25 @@ import { excerptOf, type ContainerExec } from './container-exec.ts';
 export const outputBytesMax = 16 * 1024 * 1024;
 const stderrLengthMax = 4096;
 const startMillisMax = 10_000;
+const noPipefailCode = 97;
+/** It also matches a bar in quotes, because a pipe that is missed would hide a failure. */
+const pipe = /(?<!\|)\|(?!\|)/;
+export const noPipefailText =
+  'has a pipe, but the image has neither bash nor an sh with `pipefail`; add bash, or replace the pipe with a file';
 
 /**
- * The arguments are a marker and the command. The marker ends both streams of each run, and once more shows that the
- * shell has started. Without `pipefail`, a failed read before a pipe would look like an empty set.
+ * The arguments are a marker, the command, and `plain` unless it has a pipe. The marker ends both streams of each run, and once more shows that the
+ * shell has started. Without `pipefail`, a failed read before a pipe would look like an empty set. So if `sh` lacks that
+ * option, a command with a pipe runs in bash, with the `echo` of dash.
  */
-const loopScript = `options=; (set -o pipefail) 2>/dev/null && options='-o pipefail'
+const loopScript = `shell='sh -o pipefail'
+(set -o pipefail) 2>/dev/null || case $3 in
+  plain) shell=sh ;;
+  *) shell='bash --posix -O xpg_echo -o pipefail'; $shell -c : 2>/dev/null || exit ${noPipefailCode} ;;
+esac
 output= code=0
 while printf '%s\\n' "$1" >&2; printf '%s\\n%s %s\\n' "$output" "$1" "$code"; read -r value; do
-  output=$(VALUE=$value sh $options -c "$2" </dev/null)
+  output=$(VALUE=$value $shell -c "$2" </dev/null)
   code=$?
 done`;
 
@@ -40,6 +50,8 @@ export interface Shell {
   open(): Promise<string | undefined>;
   /** Needs an open shell that runs no other command. */
   run(value: string, timeoutMillis: number): Promise<CommandResult>;
+  /** The end of the latest command's error output. */
+  readonly stderr: string;
   close(): void;
 }
 
@@ -56,8 +68,13 @@ export class CommandShell implements Shell {
   #settle: ((result: CommandResult) => void) | undefined;
 
   constructor(exec: ContainerExec, pod: Pod, container: string | undefined, script: string) {
-    const command = ['sh', '-c', loopScript, 'drydock-client', this.#marker, script];
+    const kind = pipe.test(script) ? 'piped' : 'plain';
+    const command = ['sh', '-c', loopScript, 'drydock-client', this.#marker, script, kind];
     this.#start = (output) => exec({ pod, container, command, hasInput: true, output });
+  }
+
+  get stderr(): string {
+    return this.#stderr.replaceAll(this.#marker, '');
   }
 
   async open(): Promise<string | undefined> {
@@ -70,7 +87,9 @@ export class CommandShell implements Shell {
       if (!isCurrent()) return child.signal('SIGKILL');
       this.#process = child;
       const { exitCode } = await child.exited;
-      if (isCurrent()) this.#abandon(`lost the shell, which exited with ${exitCode}${this.#details('')}`);
+      if (!isCurrent()) return;
+      const lost = `lost the shell, which exited with ${exitCode}${this.#details('')}`;
+      this.#abandon(exitCode === noPipefailCode ? noPipefailText : lost);
     };
     const connected = connect().catch((error: unknown) => {
       if (!(error instanceof RuntimeError)) throw error;
@@ -122,7 +141,7 @@ export class CommandShell implements Shell {
   }
 
   #details(output: string): string {
-    const text = excerptOf(`${output}\n${this.#stderr.replaceAll(this.#marker, '')}`);
+    const text = excerptOf(`${output}\n${this.stderr}`);
     return text === '' ? '' : `: ${text}`;
   }
 

@@ -1,40 +1,50 @@
 /**
- * Runs one entry of `set` or `register`: the proof that its commands work, the clients, and the final reads.
+ * Runs one entry of `set` or `register`: the proof that its commands work, the clients, and the final writes and reads.
  *
  * Invariants:
  * - The clients start only after a read has returned a written value. So a wrong command is a gap, and not a loss.
+ * - By then, the shells of all selected pods run, so that no client misses an early fault.
  * - The other lines of that read are headers or older data, and all later reads ignore them.
  * - A client goes on for as long as its pod exists, even if the pod is unready or terminating.
+ * - A final read of a set must have the writes that followed the recovery, so it cannot show only an older state.
  */
 
+import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { isAcknowledged, linesOf, type DataOperation } from '../../checks/data/data-history.ts';
+import { keyOf } from '../../../src/client/informer.ts';
+import { linesOf, type DataOperation } from '../../checks/data/data-history.ts';
+import type { FinalCounts } from '../../checks/data/data-verdict.ts';
 import { compareSet, FinalRounds, type SetComparison, type SetRead } from '../../checks/data/set-checker.ts';
 import { selectsPod } from '../../cluster/admin/pod-selection.ts';
 import { roleText } from '../../cluster/roles.ts';
 import { writeKeys, type DataEntry } from '../../scenario/workloads/data-workloads.ts';
+import { noPipefailText } from './command-shell.ts';
 import { PodClient, type Attempt, type ClientOptions } from './pod-client.ts';
 
 export interface DataWorkloadOptions extends ClientOptions {
   readonly sleep: (millis: number) => Promise<unknown>;
   readonly listPods: () => readonly Pod[];
   readonly wasSent: (value: string) => boolean;
+  /** Runs a final read when no other one of the run does, because a read may hide values from another, as in a queue. */
+  readonly alone: <T>(read: () => Promise<T>) => Promise<T>;
 }
 
 const clientsMax = 32;
 const operationsMax = 200_000;
 const outputShownMax = 200;
 const retryMillis = 250;
-/** The least timeout of `setup` and of the first and final reads, which may be long. */
+/** The least timeout of `setup` and of the first read, which may be long. */
 const slowCommandMillis = 10_000;
+/** The least timeout of a final read. One that is killed may go on in the application, and disturb the next. */
+const finalReadMillis = 30_000;
 /** The shell's exit code for a program that does not exist, which no retry changes. */
 const notFound = /^exited with 127\b/;
 
 export class DataWorkload {
   /** In order of completion. */
   readonly history: DataOperation[] = [];
-  /** Why the workload has no verdict, or only a partial one. */
-  gap: string | undefined = 'the run ended before its final read';
+  /** The name of each pod that has been a client, by its UID. */
+  readonly pods = new Map<string, string>();
   /** The final read of a set. */
   #comparison: SetComparison | undefined;
   readonly #options: DataWorkloadOptions;
@@ -70,11 +80,12 @@ export class DataWorkload {
     };
   }
 
-  /** Runs `setup`, and then writes and reads until a read returns a written value. Reports whether one did in time. */
-  async prepare(withinMillis: number): Promise<boolean> {
+  /** Runs `setup`, and then writes and reads until a read returns a written value. Then opens all clients. Returns what did not work in time. */
+  async prepare(withinMillis: number): Promise<string | undefined> {
     const { entry, now, sleep } = this.#options;
     const deadline = now() + withinMillis;
     let needsSetup = entry.setup !== undefined;
+    let isProven = false;
     for (let turn = 0; !this.#isClosed && !this.#isHopeless && now() < deadline; turn++) {
       if (turn > 0) await sleep(retryMillis);
       const clients = this.#refreshClients();
@@ -82,10 +93,10 @@ export class DataWorkload {
       if (client === undefined) continue;
       if (needsSetup && !(await this.#perform(client, 'setup')).result.ok) continue;
       needsSetup = false;
-      if ((await this.#perform(client, 'write')).result.ok && (await this.#readFirst(client))) return true;
+      isProven ||= (await this.#perform(client, 'write')).result.ok && (await this.#readFirst(client));
+      if (isProven && (await this.#openAll())) return undefined;
     }
-    this.gap = `its commands did not work before the timeline: ${this.#lastProblem}`;
-    return false;
+    return this.#lastProblem;
   }
 
   /** Runs the clients. Resolves after `stop`, when their last commands have ended. */
@@ -109,46 +120,87 @@ export class DataWorkload {
     this.#isStopped = true;
   }
 
-  /** Reads in all pods until the result is conclusive. The clients must have stopped. */
-  async readFinally(withinMillis: number, startMillis: number): Promise<void> {
-    const { entry, now, sleep, wasSent } = this.#options;
+  /** Writes until a write is acknowledged, and then reads in every pod. The clients must have stopped. */
+  async conclude(withinMillis: number): Promise<FinalCounts | undefined> {
     const isFull = this.history.length >= operationsMax;
-    const hasWrites = this.history.some((one) => isAcknowledged(one) && one.invokedMillis >= startMillis);
-    const writeProblem = this.#lastProblem || 'the clients had no time to run; increase `duration`';
+    const writesAfterRecovery = await this.#writeFinally(withinMillis);
+    const writeProblem = this.#lastProblem;
+    const { read, unread } = await this.#readFinally(withinMillis);
+    if (this.#isClosed) return undefined;
+    return {
+      writesAfterRecovery,
+      podsRead: read,
+      podsUnread: unread,
+      ...(isFull && { stoppedAfter: operationsMax }),
+      ...(writesAfterRecovery === 0 && { writeProblem }),
+      ...((unread.length > 0 || read === 0) && { readProblem: this.#lastProblem }),
+    };
+  }
+
+  close(): void {
+    this.#isClosed = this.#isStopped = true;
+    for (const client of this.#clients.values()) client.close();
+  }
+
+  async #openAll(): Promise<boolean> {
+    const shells = this.#refreshClients().flatMap((client) =>
+      (['write', 'read'] as const).map(async (type) => {
+        const problem = await client.open(type);
+        if (problem !== undefined) this.#noteProblem(client, type, problem);
+        return problem === undefined;
+      }),
+    );
+    return (await Promise.all(shells)).every(Boolean) && this.#absentPods().length === 0;
+  }
+
+  /** Returns the number of acknowledged writes. A client may reach only a replica, so one is enough. */
+  async #writeFinally(withinMillis: number): Promise<number> {
+    const { now, sleep } = this.#options;
+    for (const deadline = now() + withinMillis; ; await sleep(retryMillis)) {
+      const attempts = await Promise.all(this.#refreshClients().map((one) => this.#perform(one, 'write')));
+      const acknowledged = attempts.filter(({ result }) => result.ok).length;
+      if (acknowledged > 0 || this.#isClosed || now() >= deadline) return acknowledged;
+    }
+  }
+
+  /** Reads in one pod after another until the result is conclusive. Returns the number of pods read, and the others. */
+  async #readFinally(
+    withinMillis: number,
+  ): Promise<{ readonly read: number; readonly unread: readonly string[] }> {
+    const { entry, now, sleep, wasSent, alone } = this.#options;
     const stoppedMillis = now();
     const rounds = new FinalRounds();
-    let hasFinalRead = false;
-    for (let turn = 0; !this.#isClosed; turn++) {
+    const everRead = new Set<string>();
+    for (let turn = 0; ; turn++) {
       const clients = this.#refreshClients();
-      const reads = (await Promise.all(clients.map((one) => this.#read(one, true)))).flatMap(
-        (one) => one ?? [],
-      );
-      if (entry.kind === 'set') {
+      const reads: SetRead[] = [];
+      for (const client of clients) {
+        const read = await alone(() => this.#read(client, true));
+        if (read === undefined) continue;
+        reads.push(read);
+        everRead.add(client.name);
+      }
+      const isSet = entry.kind === 'set';
+      if (isSet)
         rounds.add(
           reads.map((read) => compareSet(this.history, read, stoppedMillis, wasSent)),
           now(),
         );
+      const pods = [...clients.map(({ name }) => name), ...this.#absentPods()];
+      const unread = pods.filter((pod) => !(isSet ? rounds.pods : everRead).has(pod));
+      const isConclusive = isSet ? rounds.isConclusive(now(), pods) : pods.length > 0 && unread.length === 0;
+      const isOver =
+        now() >= stoppedMillis + withinMillis && rounds.suffices(now(), reads.length === pods.length);
+      if (isConclusive || isOver || this.#isClosed) {
+        if (!this.#isClosed) this.#comparison = rounds.result;
+        return { read: pods.length - unread.length, unread };
       }
-      hasFinalRead = reads.length > 0 || rounds.result !== undefined;
-      if (entry.kind === 'set' ? rounds.isConclusive(now()) : hasFinalRead) break;
-      if (!rounds.isClean && now() >= stoppedMillis + withinMillis) break;
       // A read that has this write and lacks earlier ones does not merely lag. And a read may fail only because the
       // application is empty.
       if (!rounds.isClean && clients.length > 0)
         await this.#perform(clients[turn % clients.length]!, 'write');
       await sleep(retryMillis);
     }
-    if (this.#isClosed) return;
-    this.#comparison = rounds.result;
-    if (!hasFinalRead) this.gap = `it had no final read: ${this.#lastProblem}`;
-    else if (!hasWrites) this.gap = `no write was acknowledged during the timeline: ${writeProblem}`;
-    else if (isFull) this.gap = `its clients stopped after ${operationsMax} commands; increase \`every\``;
-    else this.gap = undefined;
-  }
-
-  close(): void {
-    this.#isClosed = this.#isStopped = true;
-    for (const client of this.#clients.values()) client.close();
   }
 
   async #repeat(client: PodClient, type: 'write' | 'read'): Promise<void> {
@@ -167,7 +219,7 @@ export class DataWorkload {
 
   async #readFirst(client: PodClient): Promise<boolean> {
     const { entry, wasSent } = this.#options;
-    const { result } = await this.#attempt(client, 'read', true);
+    const { result } = await this.#attempt(client, 'read', slowCommandMillis);
     if (!result.ok) return false;
     const lines = this.#linesOf(result.value);
     const own = new Set(this.history.map(({ value }) => value));
@@ -184,7 +236,7 @@ export class DataWorkload {
   }
 
   async #read(client: PodClient, isFinal: boolean): Promise<SetRead | undefined> {
-    const { operation, result } = await this.#attempt(client, 'read', isFinal);
+    const { operation, result } = await this.#attempt(client, 'read', isFinal ? finalReadMillis : 0);
     if (operation === undefined) return undefined;
     if (!result.ok) return void this.history.push(operation);
     const lines = this.#linesOf(result.value).filter((line) => !this.#ignored.has(line));
@@ -202,19 +254,41 @@ export class DataWorkload {
   }
 
   async #perform(client: PodClient, type: 'setup' | 'write'): Promise<Attempt> {
-    const attempt = await this.#attempt(client, type, type === 'setup');
+    const attempt = await this.#attempt(client, type, type === 'setup' ? slowCommandMillis : 0);
     if (attempt.operation !== undefined) this.history.push(attempt.operation);
     return attempt;
   }
 
-  async #attempt(client: PodClient, type: DataOperation['type'], isSlow: boolean): Promise<Attempt> {
-    const { kind, timeoutMillis } = this.#options.entry;
-    const attempt = await client.perform(type, Math.max(timeoutMillis, isSlow ? slowCommandMillis : 0));
+  async #attempt(client: PodClient, type: DataOperation['type'], millisMin: number): Promise<Attempt> {
+    const { timeoutMillis } = this.#options.entry;
+    const attempt = await client.perform(type, Math.max(timeoutMillis, millisMin));
     const { result } = attempt;
     if (result.ok) return attempt;
-    this.#lastProblem = `\`${type === 'write' ? writeKeys[kind] : type}\` in ${client.name} ${result.error}`;
-    this.#isHopeless = notFound.test(result.error);
+    this.#noteProblem(client, type, result.error);
     return attempt;
+  }
+
+  #noteProblem({ name }: PodClient, type: DataOperation['type'], error: string): void {
+    const key = type === 'write' ? writeKeys[this.#options.entry.kind] : type;
+    this.#lastProblem = `\`${key}\` in ${name} ${error}`;
+    this.#isHopeless = notFound.test(error) || error.endsWith(noPipefailText);
+  }
+
+  /** Returns the names of the pods that are selected, but have no client. */
+  #absentPods(): readonly string[] {
+    const { container: _, ...selector } = this.#options.entry.place;
+    const absent = this.#options
+      .listPods()
+      .filter(
+        (pod) => selectsPod(selector, pod) && !isPodTerminal(pod) && !this.#clients.has(pod.metadata.uid),
+      )
+      .map(keyOf);
+    if (absent.length > 0)
+      this.#lastProblem =
+        this.#clients.size < clientsMax
+          ? `${absent[0]} is not running`
+          : `it selects more than ${clientsMax} pods; select fewer`;
+    return absent;
   }
 
   #refreshClients(): readonly PodClient[] {
@@ -227,8 +301,9 @@ export class DataWorkload {
       this.#clients.delete(uid);
     }
     for (const pod of running.filter((one) => selectsPod(selector, one))) {
-      if (!this.#clients.has(pod.metadata.uid) && this.#clients.size < clientsMax)
-        this.#clients.set(pod.metadata.uid, new PodClient(pod, this.#options));
+      if (this.#clients.has(pod.metadata.uid) || this.#clients.size >= clientsMax) continue;
+      this.#clients.set(pod.metadata.uid, new PodClient(pod, this.#options));
+      this.pods.set(pod.metadata.uid, keyOf(pod));
     }
     if (this.#clients.size === 0) this.#lastProblem = `no running pod matches ${roleText(selector)}`;
     return [...this.#clients.values()];

@@ -1,7 +1,8 @@
 /**
  * Runs the workloads `set` and `register` as a part of a real run, and turns their histories into its verdict.
  *
- * Invariant: the final reads begin only when all faults are cleared, and have been so for the entry's `recovery`.
+ * Invariant: the final reads begin only when all faults are cleared, and the application has been settled for the entry's
+ * `recovery`. If it does not settle in time, the entry does not pass.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -12,8 +13,8 @@ import { DisjointSets } from '../../../src/base/disjoint-sets.ts';
 import { pods } from '../../../src/client/resources.ts';
 import { firstValue, type DataOperation } from '../../checks/data/data-history.ts';
 import { dataReportOf, registerViolations, setViolations } from '../../checks/data/data-report.ts';
+import { countTimeline, dataVerdictOf, type DataCounts } from '../../checks/data/data-verdict.ts';
 import { checkRegister } from '../../checks/data/register-checker.ts';
-import { exec } from '../../scenario/actions/exec.ts';
 import { countFaultyPaths } from '../../scenario/actions/link-effects.ts';
 import { itemEffect } from '../../scenario/effects.ts';
 import { dataEntriesOf, type DataEntry } from '../../scenario/workloads/data-workloads.ts';
@@ -23,6 +24,7 @@ import { healAllHosts } from '../real-liveness.ts';
 import { CommandShell } from './command-shell.ts';
 import { commandAccessOf } from './container-exec.ts';
 import { DataWorkload } from './data-workload.ts';
+import { Recovery } from './recovery.ts';
 
 const historyFile = 'data-history.jsonl';
 const pollMillis = 100;
@@ -43,13 +45,18 @@ class LiveData implements LivePart {
   #running: readonly Promise<void>[] = [];
   /** The value of `now` at which the timeline started. */
   #originMillis: number | undefined;
-  /** When a fault was last seen, on the run's clock. */
-  #faultMillis = -Infinity;
+  readonly #recovery: Recovery;
+  /** Why the commands of a workload did not work before the timeline. */
+  readonly #unprepared = new Map<DataWorkload, string>();
+  readonly #observed = new Map<DataWorkload, DataCounts>();
+  /** Resolves when the final reads so far have ended. */
+  #reads: Promise<unknown> = Promise.resolve();
   #watcher: NodeJS.Timeout | undefined;
   #isClosed = false;
 
   constructor(access: LiveAccess, entries: readonly DataEntry[]) {
     this.#access = access;
+    this.#recovery = new Recovery(access.bus.state, access.scenario.settleMillis);
     const commands = commandAccessOf(access);
     this.#workloads = entries.map((entry) => {
       const workload: DataWorkload = new DataWorkload({
@@ -60,6 +67,7 @@ class LiveData implements LivePart {
         listPods: () => access.bus.state.list(pods),
         openShell: (pod, container, script) => new CommandShell(commands.exec, pod, container, script),
         wasSent: (value) => this.#senders.has(value),
+        alone: (read) => (this.#reads = this.#reads.then(read)) as ReturnType<typeof read>,
         nextValue: () => {
           const value = String(firstValue + this.#senders.size);
           this.#senders.set(value, workload);
@@ -72,33 +80,45 @@ class LiveData implements LivePart {
 
   async prepare(): Promise<boolean> {
     const { withinMillis } = this.#access.scenario.expect;
-    return (await Promise.all(this.#workloads.map((one) => one.prepare(withinMillis)))).every(Boolean);
+    await Promise.all(
+      this.#workloads.map(async (workload) => {
+        const problem = await workload.prepare(withinMillis);
+        if (problem !== undefined) this.#unprepared.set(workload, problem);
+      }),
+    );
+    return this.#unprepared.size === 0;
   }
 
   async run(): Promise<void> {
     this.#originMillis = now() - this.#access.cluster.now;
-    this.#watcher = setInterval(() => this.#watchFaults(), pollMillis);
+    this.#watch();
+    this.#watcher = setInterval(() => this.#watch(), pollMillis);
     this.#running = this.#workloads.map((one) => one.run());
     await Promise.all(this.#running);
   }
 
   async conclude(): Promise<void> {
     const { cluster, scenario } = this.#access;
-    this.#watchFaults();
+    this.#watch();
     healAllHosts(cluster);
     await clearPodFaults(this.#access);
     await Promise.all([...cluster.members, ...cluster.agents].map(({ settled }) => settled));
-    // A fault that cannot be cleared must not postpone the final reads without end.
-    clearInterval(this.#watcher);
-    const steps = this.#access.steps().filter(({ step }) => step.action !== exec);
-    const lastMillis = Math.max(this.#faultMillis, ...steps.map(({ endMillis = cluster.now }) => endMillis));
+    const stepEnds = this.#access.steps().map(({ endMillis = cluster.now }) => endMillis);
+    this.#recovery.faultsCleared(cluster.now, Math.max(...stepEnds));
     await Promise.all(
       this.#workloads.map(async (workload, i) => {
-        while (cluster.now < lastMillis + workload.entry.recoveryMillis && !this.#isClosed)
+        let outcome;
+        while (!(outcome = this.#recovery.outcome(workload.entry.recoveryMillis))) {
+          if (this.#isClosed) return;
           await sleep(pollMillis);
+        }
         workload.stop();
         await this.#running[i];
-        await workload.readFinally(scenario.expect.withinMillis, this.#originMillis!);
+        const history = workload.historySince(this.#originMillis!);
+        const endMillis = Math.max(outcome.recoveryMillis ?? cluster.now, scenario.durationMillis);
+        const final = await workload.conclude(scenario.expect.withinMillis);
+        if (final !== undefined)
+          this.#observed.set(workload, { ...countTimeline(history, endMillis), ...outcome, ...final });
       }),
     );
   }
@@ -116,6 +136,14 @@ class LiveData implements LivePart {
     return {
       violations: results.flatMap(({ violations }) => violations),
       effects: results.map(({ effect }) => effect),
+      clients: [...histories].flatMap(([{ entry, pods: clients }, history]) =>
+        [...clients].map(([podUid, name]) => ({
+          workload: entry.name,
+          name,
+          podUid,
+          commands: history.filter(({ pod }) => pod === name),
+        })),
+      ),
       calls: all
         .filter(({ invokedMillis }) => invokedMillis >= 0)
         .map(({ workload, pod, type, value = '', error, invokedMillis, completedMillis }) => ({
@@ -131,13 +159,13 @@ class LiveData implements LivePart {
     };
   }
 
-  #watchFaults(): void {
+  #watch(): void {
     const { cluster, bus } = this.#access;
     const isFaulty = [...cluster.members, ...cluster.agents].some(
       ({ isUp, pausedUntilMillis }) => !isUp || pausedUntilMillis > 0,
     );
     const hasPodFaults = bus.state.podNetwork.active.size + bus.state.fullClaims.size > 0;
-    if (isFaulty || hasPodFaults || countFaultyPaths(cluster) > 0) this.#faultMillis = cluster.now;
+    this.#recovery.observe(cluster.now, isFaulty || hasPodFaults || countFaultyPaths(cluster) > 0);
   }
 
   #check(
@@ -156,15 +184,24 @@ class LiveData implements LivePart {
       kind === 'register' && this.#originMillis !== undefined
         ? checkRegister(this.#sharing(workload).flatMap((one) => histories.get(one)!))
         : undefined;
-    const report = dataReportOf(name, histories.get(workload)!, steps, { set, register });
+    const observed = this.#observed.get(workload);
+    const report = dataReportOf(name, histories.get(workload)!, steps, { set, register, observed });
+    const problem = this.#unprepared.get(workload);
+    const early =
+      problem === undefined
+        ? 'the run ended before its final read'
+        : `its commands did not work before the timeline: ${problem}`;
+    const verdict = observed === undefined ? { gap: early } : dataVerdictOf(kind, observed);
+    const atMillis = this.#access.cluster.now;
     const violations = [
+      ...(verdict.failure === undefined ? [] : [{ checker: name, atMillis, message: verdict.failure }]),
       ...(set === undefined ? [] : setViolations(report, set)),
       ...(register === undefined ? [] : registerViolations(name, register, steps)),
     ];
     const undecided =
       register?.type === 'undecided' && 'its history is too concurrent to check; use fewer pods';
     const line = this.#access.scenario.lineAt(['workload', kind, index]);
-    const effect = violations.length > 0 || (workload.gap ?? (undecided || true));
+    const effect = violations.length > 0 || (verdict.gap ?? (undecided || true));
     return { report, violations, effect: itemEffect({ kind: 'expectation', name, line }, effect) };
   }
 

@@ -6,6 +6,7 @@ import { keyOf } from '../../../src/client/informer.ts';
 import type { DataOperation } from '../../checks/data/data-history.ts';
 import type { DataEntry } from '../../scenario/workloads/data-workloads.ts';
 import type { CommandResult, Shell } from './command-shell.ts';
+import { excerptOf } from './container-exec.ts';
 
 export interface ClientOptions {
   readonly entry: DataEntry;
@@ -41,18 +42,26 @@ export class PodClient {
     return this.#isClosed;
   }
 
+  /** Starts the shell of a command unless it runs. Returns why it did not start, as a text that continues "the command". */
+  async open(type: DataOperation['type']): Promise<string | undefined> {
+    const { entry, openShell } = this.#options;
+    if (this.#isClosed) return 'was interrupted';
+    if (!this.#shells.has(type))
+      this.#shells.set(type, openShell(this.#pod, entry.place.container, entry[type]!));
+    return await this.#shells.get(type)!.open();
+  }
+
   /** The times are taken before the request is sent and after the result has arrived, so a delay only widens them. */
   async perform(type: DataOperation['type'], timeoutMillis: number): Promise<Attempt> {
-    const { entry, now, openShell, nextValue, redact } = this.#options;
-    if (this.#isClosed) return { operation: undefined, result: err('was interrupted') };
-    const shell = this.#shells.get(type) ?? openShell(this.#pod, entry.place.container, entry[type]!);
-    this.#shells.set(type, shell);
-    const problem = await shell.open();
+    const { entry, now, nextValue, redact } = this.#options;
+    const problem = await this.open(type);
     if (problem !== undefined) return { operation: undefined, result: err(problem) };
+    const shell = this.#shells.get(type)!;
     const value = type === 'write' ? nextValue() : undefined;
     const invokedMillis = now();
     const raw = await shell.run(value ?? '', timeoutMillis);
     const result = raw.ok ? raw : err(redact(raw.error));
+    const output = type === 'write' && raw.ok ? redact(excerptOf(`${raw.value}\n${shell.stderr}`)) : '';
     const operation = {
       workload: entry.name,
       type,
@@ -61,6 +70,7 @@ export class PodClient {
       invokedMillis,
       completedMillis: now(),
       ...(value !== undefined && { value }),
+      ...(output !== '' && { output }),
       ...(!result.ok && { error: result.error }),
     };
     return { operation, result };

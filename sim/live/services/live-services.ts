@@ -11,7 +11,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointSlices } from '../../../src/client/resources.ts';
 import { NodeFaults } from '../../checks/availability/node-faults.ts';
 import { PodHistory } from '../../checks/availability/pod-history.ts';
-import { everyMillisOf, type ServiceTarget } from '../../checks/availability/service-workload.ts';
+import {
+  everyMillisOf,
+  targetLabel,
+  type ServiceTarget,
+} from '../../checks/availability/service-workload.ts';
+import type { ObservedClient } from '../../checks/evidence/observations.ts';
 import { isKind } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, ObservationBus } from '../../cluster/observations.ts';
 import type { ServiceReport } from '../../cluster/service-report.ts';
@@ -28,6 +33,8 @@ export class LiveServices implements Checker {
   readonly #history = new PodHistory();
   readonly #endpoints: EndpointIndex;
   readonly #clients: readonly LiveServiceClient[];
+  /** When each client has sent requests, from the first response of its Service. */
+  readonly #sentMillis = new Map<LiveServiceClient, number[]>();
   #running: Promise<unknown> | undefined;
   #isStopped = false;
 
@@ -88,6 +95,17 @@ export class LiveServices implements Checker {
     return this.#clients.some(({ tracker }) => tracker.outageSinceMillis !== undefined);
   }
 
+  get observedClients(): readonly ObservedClient[] {
+    return this.#clients.map((client, i) => ({
+      workload: `service ${this.#targets[i]!.name}`,
+      name: `the client of ${targetLabel(this.#targets[i]!)}`,
+      commands: (this.#sentMillis.get(client) ?? []).map((at) => ({
+        invokedMillis: at,
+        completedMillis: at,
+      })),
+    }));
+  }
+
   /** Waits for the pending requests, and ends the measurements. */
   async stop(): Promise<readonly ServiceReport[]> {
     this.#isStopped = true;
@@ -96,7 +114,10 @@ export class LiveServices implements Checker {
   }
 
   async #runClient(client: LiveServiceClient, everyMillis: number): Promise<void> {
+    const sentMillis: number[] = [];
+    this.#sentMillis.set(client, sentMillis);
     while (!this.#isStopped) {
+      if (client.tracker.hasAnswer) sentMillis.push(this.#cluster.now);
       client.sample(this.#cluster.now);
       await sleep(everyMillis - (this.#cluster.now % everyMillis) + 1);
     }

@@ -5,7 +5,7 @@ import { findLinearization } from '../../../sim/checks/checkers/wgl.ts';
 import { linesOf } from '../../../sim/checks/data/data-history.ts';
 import { dataLines, dataReportOf, setViolations } from '../../../sim/checks/data/data-report.ts';
 import { checkRegister } from '../../../sim/checks/data/register-checker.ts';
-import { compareSet } from '../../../sim/checks/data/set-checker.ts';
+import { compareSet, FinalRounds } from '../../../sim/checks/data/set-checker.ts';
 
 const operation = (type) => (value, invokedMillis, completedMillis, error?) => ({
   workload: 'set',
@@ -55,6 +55,26 @@ describe('a set', () => {
   it('needs a write of the final phase only if the read has a later one', () => {
     expect([lost('1', '2', '4'), lost('1', '2', '5')]).toEqual([[], ['4']]);
     expect([compare('1', '3').isCurrent, compare('4').isCurrent]).toEqual([false, true]);
+  });
+
+  it('says when the final reads disagree', () => {
+    const rounds = new FinalRounds();
+    const other = compare('2', '4');
+    rounds.add([compare('1', '4'), { ...other, read: { ...other.read, pod: 'default/b' } }], 0);
+    const set = rounds.result;
+    expect(setViolations(dataReportOf('set', history, [], { set }), set)[0].message).toContain(
+      'the last reads disagree: they lack 1 in default/a, 1 in default/b, and 0 values are missing from all of them',
+    );
+  });
+
+  it('shows what only the lost writes printed', () => {
+    const set = compare('1', '4', '5');
+    const outputOf = (print) => {
+      const printed = history.map((one) => ({ ...one, output: print(one.value) }));
+      return dataReportOf('set', printed, [], { set: { ...set, lost: [printed[1]] } }).lostOutput;
+    };
+    expect(outputOf((value) => (value === '2' ? 'ERR READONLY' : 'OK'))).toBe('ERR READONLY');
+    expect(outputOf((value) => `stored ${value}`)).toBeUndefined();
   });
 
   it('reports each lost value with its time and step', () => {

@@ -1,13 +1,17 @@
 import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { CommandShell, outputBytesMax } from '../../../sim/live/data/command-shell.ts';
+import { findProgram } from '../../../src/host/namespaces/commands.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import { signalIfRunning } from '../../../src/host/managed-process.ts';
 
 /** Runs the process on this machine. Like a runtime, it signals the whole process group. */
-async function exec({ command: [program, ...args], output }) {
-  const child = spawn(program, args, { detached: true });
+async function exec({ command: [program, ...args], output }, env) {
+  const child = spawn(program, args, { detached: true, env });
   for (const stream of ['stdout', 'stderr']) child[stream].on('data', (bytes) => output(stream, bytes));
   return {
     exited: new Promise((resolve) => child.on('close', (exitCode) => resolve({ exitCode }))),
@@ -16,11 +20,32 @@ async function exec({ command: [program, ...args], output }) {
   };
 }
 
-function shellOf(script) {
-  const shell = new CommandShell(exec, {}, undefined, script);
+function shellOf(script, env?) {
+  const shell = new CommandShell((request) => exec(request, env), {}, undefined, script);
   onTestFinished(() => shell.close());
   return async (value, timeoutMillis = 60_000) => (await shell.open()) ?? shell.run(value, timeoutMillis);
 }
+
+/** Returns the environment of an image whose `sh` rejects `pipefail`, like the dash of Debian 12. */
+function withoutPipefail({ hasBash }) {
+  const [bin, bash] = [mkdtempSync(join(tmpdir(), 'shell-')), findProgram('bash')];
+  onTestFinished(() => rmSync(bin, { recursive: true }));
+  const sh = `#!${bash}\n[ "$1" = -c ] || exit 2\nset() { false; }\nscript=$2; shift 3; eval "$script"\n`;
+  writeFileSync(join(bin, 'sh'), sh, { mode: 0o755 });
+  if (hasBash) symlinkSync(bash, join(bin, 'bash'));
+  return { PATH: bin };
+}
+
+it('fails a pipe whose first command fails, also if only bash has pipefail', async () => {
+  for (const env of [undefined, withoutPipefail({ hasBash: true })])
+    expect(await shellOf('exit 3 | :', env)('')).toEqual({ ok: false, error: 'exited with 3' });
+});
+
+it('runs only commands without a pipe if no shell has pipefail', async () => {
+  const env = withoutPipefail({ hasBash: false });
+  expect(await shellOf('exit 3 | :', env)('')).toMatch(/^did not start: it has a pipe, .* add bash/);
+  expect(await shellOf('false || echo a', env)('')).toEqual({ ok: true, value: 'a' });
+});
 
 it('passes each value as a variable, and gives the command no input', async () => {
   const run = shellOf('cat; echo warning >&2; printf %s "$VALUE"');
