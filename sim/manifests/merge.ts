@@ -193,10 +193,15 @@ function contains(value: unknown, part: unknown): boolean {
 
 const shownCharactersMax = 100;
 
-function valueText(value: unknown): string {
-  const text = formatYaml([value], { isInline: () => true })
+/** Formats a value as the messages quote it. */
+export function inlineText(value: unknown): string {
+  return formatYaml([value], { isInline: () => true })
     .trim()
     .slice(1, -1)
     .trim();
+}
+
+function valueText(value: unknown): string {
+  const text = inlineText(value);
   return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}…` : text;
 }

@@ -12,7 +12,7 @@
 export type WordRule = 'setting' | 'command' | 'value' | 'name';
 
 const segment = String.raw`(?:[a-z]{1,12}|v\d)`;
-const path = String.raw`(?:/+\.?${segment}(?:[._-]${segment}){0,3})*/?`;
+const path = String.raw`(?:/+\.?${segment}(?:[._-]${segment}){0,3})*(?:(?<=[a-z])[/-]\d{1,2})?/?`;
 const host = String.raw`[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?`;
 const key = String.raw`[A-Za-z]{1,24}\d{0,2}(?:[._-]+(?:[A-Za-z]{1,24}\d{0,2}|\d{1,2})|\[\d+\])*`;
 
@@ -26,7 +26,7 @@ const plainWord = new RegExp(
     // The placeholders of an earlier pass, and references to variables.
     String.raw`redacted-\d+|(?:\$\{?(?:[A-Z_]+|[a-z_-]{1,16})\}?|\$\([A-Za-z_]\w*\))(?::\d{1,5})?|\$[?@#\d]`,
     String.raw`${host}:\d{2,5}|${host}\.svc(?:\.${host})?|[a-z-]+-\d{1,2}\.[a-z.-]+`,
-    String.raw`\.{0,2}(?=/)${path}`,
+    String.raw`(?:[12]?>>?|<)?\.{0,2}(?=/)${path}|[12]?>&[12]`,
     String.raw`-[a-zA-Z]|-[eilux]+c?|--${key}`,
   ].join('|')})$`,
   'u',
@@ -34,7 +34,7 @@ const plainWord = new RegExp(
 /** The words from which the simulator derives how long a command runs, and what it waits for. */
 const shellWords = new Set(
   `sh bash ash dash zsh sleep infinity inf exit exec if then else elif fi while until for in do done case esac break
-  function test tail echo printf date set nc curl wget nslookup`.split(/\s+/),
+  function test tail echo printf date set nc curl wget nslookup cat ls touch rm mkdir tee grep`.split(/\s+/),
 );
 const plainPath = new RegExp(`^${path}$`);
 const url =
@@ -65,7 +65,16 @@ export const addressName = /(?:host(?:name)?|addr(?:ess)?|server|endpoint|servic
 /** The text before a word that is a host. */
 const beforeHost = /(?:\b(?:nc|curl|wget|nslookup)(?: -\S+(?: \d+)?)*| -h) $/;
 /** The text before a word that is a program. */
-const beforeStatement = /(?:^|[\n;&|(]|\b(?:do|then|else|until|while|exec|-[a-z]*c))\s*$/;
+const beforeStatement = /(?:^|[\n;&|(]|\b(?:do|then|else|until|while|exec|[a-z]{0,3}sh -[a-z]*c))\s*$/;
+/**
+ * A statement that prints words to the container's log. A single word, or one that goes to a file or to another program,
+ * can be a password.
+ */
+const message =
+  /(?<=(?:^|[\n;]|&&|\|\||\b(?:do|then|else))\s*)echo (["']?)(?:[A-Z]?[a-z]{1,12}(?:,? [a-z]{1,12})+|[a-z]{3,12}(?:ing|ed)|ready|ok)[.!]{0,3}\1(?: >&2)?(?= *(?:$|[\n;]|&&|\|\|))/g;
+const credentialWord = /pass|pw|secret|token|key|login|auth|credential/i;
+/** The syntax that can send the output of a message elsewhere. */
+const capture = /\$\(|`|(?:[})]|\b(?:done|fi|esac|exec))\s*\d?[|>](?!\|)/;
 const contextLengthMax = 80;
 /** A longer word is data. The limit also bounds the recursion into assignments. */
 const wordLengthMax = 1000;
@@ -80,9 +89,14 @@ export interface WordOptions {
 }
 
 /** Reports whether a word has the form of a name. A weak password has it too. */
-function isName(word: string): boolean {
+export function isName(word: string): boolean {
   const parts = word.split(/[^\p{L}\p{N}]/u);
   return !/\w[@?]/.test(word) && parts.length <= namePartsMax && parts.every((part) => namePart.test(part));
+}
+
+/** Reports whether a word is a number, a duration, an address, a path or a flag. */
+export function isPlainWord(word: string): boolean {
+  return plainWord.test(word);
 }
 
 /** Replaces each word of `text` that the rule does not allow. */
@@ -119,7 +133,13 @@ export function keepPlainWords(text: string, { rule, before, isPublic, replace }
       ? items.map((item) => keep(item, context)).join(',')
       : replace(word);
   };
+  const messages =
+    rule === 'command' && !capture.test(text)
+      ? [...text.matchAll(message)].filter(([statement]) => !credentialWord.test(statement))
+      : [];
   return text.replaceAll(/[^\s"'`;]+/g, (word, index: number) => {
+    if (messages.some((one) => index >= one.index && index + word.length <= one.index + one[0].length))
+      return word;
     const isKey = /^["']? ?[:=] /.test(text.slice(index + word.length, index + word.length + 4));
     if (isKey && assignment.test(`${word}:`)) return word;
     const earlier = text.slice(Math.max(0, index - contextLengthMax), index);

@@ -2,6 +2,7 @@
 
 import type { ReadFile } from '../manifests/read-files.ts';
 import { Redaction } from '../manifests/redaction.ts';
+import { scenarioSchema } from '../scenario/scenario-schema.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 import type { Shrinkable } from '../search/shrink/shrink.ts';
 import { prepareGuestLazily } from './guest-programs.ts';
@@ -17,24 +18,17 @@ export const includeSecretsOption = [
   'keep the values of Secrets and other credentials in the output, instead of replacing them with placeholders',
 ] as const;
 
-/**
- * Returns a function that creates the redaction of one export, or undefined if the export has the real values. Without
- * a source, the scenario's paths are relative to the working directory. `files` is what the scenario reads.
- */
+/** Returns the redaction of an export, or undefined if the export has the real values. */
 export function redactionFor(
   source: ScenarioSource | undefined,
-  scenario: Shrinkable,
   { includeSecrets }: SecretsFlag,
-  files?: readonly ReturnType<ReadFile>[],
-): (() => Redaction) | undefined {
+): Redaction | undefined {
   // A swarm seed has no credentials of the user, and its copy must repeat the run exactly.
-  if (includeSecrets === true || (source?.type === 'generated' && source.name === 'swarm')) return undefined;
-  const behaviours = 'behaviours' in scenario ? (scenario.behaviours ?? []) : [];
-  const selectors = behaviours.flatMap(({ setting }) => setting ?? []);
-  const words = Redaction.publicWordsOf(scenario, files ?? filesOf(source, scenario));
-  return () => new Redaction(selectors, words);
+  const isSwarm = source?.type === 'generated' && source.name === 'swarm';
+  return includeSecrets === true || isSwarm ? undefined : new Redaction(scenarioSchema);
 }
 
+/** Without a source, the scenario's paths are relative to the working directory. */
 function filesOf(source: ScenarioSource | undefined, scenario: Shrinkable): readonly ReturnType<ReadFile>[] {
   if ('component' in scenario) return [];
   const directory = source === undefined ? '.' : baseDirectoryOf(source);
@@ -48,7 +42,7 @@ function filesOf(source: ScenarioSource | undefined, scenario: Shrinkable): read
   return files;
 }
 
-export const redactedNotice =
+const redactedNotice =
   'Credentials are replaced with placeholders, so a run of this copy can differ; --include-secrets keeps them.';
 
 /**
@@ -60,10 +54,12 @@ export function exporterFor(
   original: Shrinkable,
   flag: SecretsFlag,
 ): (scenario: Shrinkable) => string {
-  const createRedaction = redactionFor(source, original, flag);
+  const redaction = redactionFor(source, flag)?.learn({
+    scenario: original,
+    files: filesOf(source, original),
+  });
   return (scenario) => {
-    const redaction = createRedaction?.();
-    const text = scenarioText(redaction?.data(scenario) ?? scenario);
-    return (redaction?.count ?? 0) === 0 ? text : `${text}# ${redactedNotice}\n`;
+    const [text, shown] = [scenarioText(scenario), scenarioText(redaction?.data(scenario) ?? scenario)];
+    return shown === text ? text : `${shown}# ${redactedNotice}\n`;
   };
 }

@@ -15,7 +15,9 @@ import type { LoadExtension } from '../scenario/extensions/extensions.ts';
 import { formatParameter } from '../scenario/parameters.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { pairRuns, type PairRun } from '../scenario/remedy/pair.ts';
-import type { Scenario } from '../scenario/scenario.ts';
+import type { ParsedScenario } from '../scenario/parse-scenario.ts';
+import { scenarioSchema } from '../scenario/scenario-schema.ts';
+import { Redaction } from '../manifests/redaction.ts';
 import { installNodeTraps } from './node-traps.ts';
 import { readExtension } from './read-extension.ts';
 import { violationLines } from './report-text.ts';
@@ -74,7 +76,7 @@ export class LibraryScenario {
   readonly #directory: string;
   /** The extension objects, by the text that stands for them in the scenario. */
   readonly #objects = new Map<string, Extension>();
-  readonly #parsed: Scenario;
+  readonly #parsed: ParsedScenario;
   readonly #thresholds: ScenarioThresholds;
   readonly #raw: () => RawScenario;
 
@@ -193,7 +195,10 @@ export class LibraryScenario {
       lines.push(
         `  or run     ${invocation()} sim ${source.type === 'file' ? sourceText(source) : quoteArgument(file)} --seed ${seed}`,
       );
-    return [...lines, ...acceptLines(report)].join('\n');
+    const { versions, remedy: pair } = this.#parsed;
+    const objects = [...versions, ...(pair?.scenario.versions ?? [])].map(({ object }) => object);
+    const redaction = new Redaction(scenarioSchema).learn({ scenario: this.#parsed.raw, objects });
+    return redaction.text([...lines, ...acceptLines(report)].join('\n'));
   }
 
   /** Returns a file that the command line can run, or undefined if the scenario cannot be saved. */

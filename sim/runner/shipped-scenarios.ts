@@ -28,6 +28,18 @@ export function findShippedScenario(name: string): string | undefined {
   return shippedFiles().find((one) => one.name === name)?.path;
 }
 
+let shippedTexts: ReadonlySet<string> | undefined;
+
+/** Reports whether a shipped scenario or one of its files has exactly this text. */
+export function isShippedText(text: string): boolean {
+  shippedTexts ??= new Set(
+    readdirSync(join(packageDirectory, 'scenarios'), { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8')),
+  );
+  return shippedTexts.has(text);
+}
+
 function shippedFiles(): Pick<ShippedScenario, 'name' | 'path'>[] {
   return directories
     .map((directory) => join(packageDirectory, directory))

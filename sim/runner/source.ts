@@ -29,6 +29,7 @@ import {
 import { locateScenario, readScenarioText } from './scenario-file.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 import { createGap } from '../manifests/gap.ts';
+import { recordCredentials } from './output-guard.ts';
 
 /** The flags that change a scenario. Their paths are relative to the working directory. */
 export interface Overrides extends ReplaceFlags {
@@ -244,7 +245,13 @@ export function readScenario(
     loadExtension,
     parameters,
   );
-  if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
+  if (!parsed.ok) {
+    // The errors may quote a value.
+    const document = typeof text === 'string' ? readDocument(text, 'scenario') : undefined;
+    recordCredentials({ scenario: document?.ok === true ? document.value.value : text });
+    throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
+  }
+  recordCredentials({ scenario: parsed.value.raw, changes: parsed.value.remedy?.changes });
   return parsed.value;
 }
 

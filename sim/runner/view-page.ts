@@ -9,6 +9,8 @@ import { packageDirectory } from '../../src/host/program.ts';
 import { recordingFile, type PageData, type Recording } from '../scenario/recording/recording.ts';
 import { stepNeedsOf } from '../scenario/recording/step-needs.ts';
 import { readKeyOf, type ReadFile, type RenderOptions } from '../manifests/read-files.ts';
+import type { Redaction } from '../manifests/redaction.ts';
+import { manifestSchema } from '../scenario/actions/action.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { pairVerdictOf } from '../scenario/remedy/pair.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
@@ -25,7 +27,8 @@ import {
   readScenario,
   type ScenarioSource,
 } from './source.ts';
-import { redactedNotice, redactionFor, type SecretsFlag } from './exported-scenario.ts';
+import { redactionFor, type SecretsFlag } from './exported-scenario.ts';
+import { isShippedText } from './shipped-scenarios.ts';
 import { withoutOutput } from './without-output.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 
@@ -44,7 +47,12 @@ export async function recordPage(
   seed: number,
   flag: SecretsFlag = {},
 ): Promise<Omit<PageData, 'worker'>> {
-  const record = async (one: ScenarioSource) => pageDataOf(one, await recordRun(one, seed), flag);
+  const redaction = redactionFor(source, flag);
+  const record = async (one: ScenarioSource) => {
+    const { scenario, ...input } = pageInputOf(one, seed, redaction);
+    const recording = await recordRun(one, seed);
+    return { recording: { ...(redaction?.report(recording) ?? recording), scenario }, ...input };
+  };
   const scenario = source.type === 'file' ? loadScenario(source, seed) : undefined;
   if (scenario?.modes.includes('sim') === false)
     throw new UserError(
@@ -55,7 +63,9 @@ export async function recordPage(
   const first = await record({ ...source, only: 'outage' });
   const remedy = await record({ ...source, only: 'remedy' });
   const { outcome, reason } = pairVerdictOf(first.recording.report, remedy.recording.report);
-  return { ...first, pair: { outcome, reason, changes: scenario.remedy.changes, remedy } };
+  const pair = { outcome, reason, changes: scenario.remedy.changes };
+  const shown = redaction?.learn({ scenario: scenario.raw, changes: pair.changes }).report(pair) ?? pair;
+  return { ...first, pair: { ...shown, remedy } };
 }
 
 /** Returns the page that a real run has saved, or undefined if `path` is not the directory of one. @throws UserError */
@@ -79,12 +89,13 @@ export function renderViewPage(data: Omit<PageData, 'worker'>): string {
   return htmlOf({ ...data, worker: data.recording.outputs === undefined ? readScript('worker') : '' });
 }
 
-function pageDataOf(
+/** Returns the text of the scenario, and everything else that the page needs to run it. */
+export function pageInputOf(
   source: ScenarioSource,
-  recording: Recording,
-  flag: SecretsFlag,
-): Omit<PageData, 'worker'> {
-  const raw = loadRawScenario(source, recording.report.seed);
+  seed: number,
+  redaction: Redaction | undefined,
+): Omit<PageData, 'worker' | 'recording'> & Pick<Recording, 'scenario'> {
+  const raw = loadRawScenario(source, seed);
   // The page reruns the scenario, so it needs every file that parsing reads.
   const reads = new Map<
     string,
@@ -96,7 +107,7 @@ function pageDataOf(
       ? undefined
       : readScenarioPolicy(raw.cluster.policy, baseDirectoryOf(source));
   const parsed = parseScenario(
-    recording.scenario,
+    scenarioText(raw),
     'scenario.yaml',
     (name, options) => {
       const content = readFile(name, options);
@@ -107,23 +118,30 @@ function pageDataOf(
     (program) => prepareGuest(program, baseDirectoryOf(source)),
     (path) => readExtension(path, baseDirectoryOf(source)),
   );
-  const contents = Array.from(reads.values(), ({ content }) => content);
-  const redaction = redactionFor(source, raw, flag, contents)?.();
+  // The files of shipped scenarios are public, and a run in the page needs their exact text.
+  const isPrivate = (content: ReturnType<ReadFile>): boolean =>
+    typeof content !== 'string' || !isShippedText(content);
+  redaction?.learn({ scenario: raw, files: Array.from(reads.values(), ({ content }) => content) });
+  const countBefore = redaction?.count;
   const shown = redaction?.data(raw) ?? raw;
   const files = Object.fromEntries(
-    Array.from(reads.values(), ({ name, options, content }) => [
-      readKeyOf(name, redaction?.data(options) ?? options),
-      redaction?.file(content) ?? content,
-    ]),
+    Array.from(reads.values(), ({ name, options, content }) => {
+      const reference = { file: name, ...options };
+      const { file, ...shownOptions } = redaction?.data(reference, manifestSchema) ?? reference;
+      return [
+        readKeyOf(file, shownOptions),
+        redaction && isPrivate(content) ? redaction.file(content) : content,
+      ];
+    }),
   );
+  const hasPlaceholders = redaction?.count !== countBefore;
   const extensions = Object.fromEntries(
     (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),
   );
   const steps = (shown.timeline ?? []).map((step) => formatYaml(step, { isInline: () => true }).trim());
-  const notices = [...recording.report.notices, ...((redaction?.count ?? 0) > 0 ? [redactedNotice] : [])];
-  const report = { ...recording.report, notices };
   return {
-    recording: { ...recording, report, scenario: scenarioText(shown) },
+    scenario: scenarioText(shown),
+    ...(hasPlaceholders && { hasPlaceholders }),
     files,
     policy: policy?.bundle,
     extensions,

@@ -10,6 +10,7 @@ import { guestsSchema } from '../cluster/guests/guest-spec.ts';
 import { workloadsSchemaWith } from './workloads/registry.ts';
 import { modes } from './scenario.ts';
 import { clusterSettings } from './cluster-settings.ts';
+import { marked } from '../manifests/field-marks.ts';
 
 const stepSchema = (added: readonly Action[]): Schema => ({
   ...objectSchema({
@@ -75,7 +76,10 @@ const topLevelSchema = (extensions: Extensions): Schema =>
       timeline: { type: 'array', items: stepSchema(extensions.actions) },
       expect: expectationsSchemaWith([...extensions.checkers.keys()]),
       duration: durationSchema,
-      remedy: { type: 'object', description: 'a patch of the scenario, such as `{cluster: {agents: 3}}`' },
+      remedy: marked('parent', {
+        type: 'object',
+        description: 'a patch of the scenario, such as `{cluster: {agents: 3}}`',
+      }),
     },
     ['name', 'cluster', 'expect', 'duration'],
   );

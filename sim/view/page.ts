@@ -26,6 +26,10 @@ const shortestSpanMillis = 2;
 /** The page keeps the first run and the latest others, because each recording can take many megabytes. */
 const runsMax = 6;
 
+const placeholdersNotice =
+  "A run that you start here can differ from the terminal's, because this page has placeholders instead of " +
+  'values that may be credentials. `drydock sim view --include-secrets` keeps them.';
+
 /** A run, with the button that shows it. */
 interface Run {
   readonly view: RunView;
@@ -132,6 +136,7 @@ class Page {
             'the same seed without these faults',
           ),
         ),
+        this.#data.hasPlaceholders === true ? element('p', { id: 'placeholders' }, placeholdersNotice) : '',
         this.#overview.canvas,
         legend({
           healthy: 'the store has a leader',

@@ -3,6 +3,7 @@ import { either, objectSchema, type Schema } from '../input/schema.ts';
 import { policyKeys } from '../load/request-policy.ts';
 import { serveSchema } from '../load/serve.ts';
 import { dependencyUses, probeKinds } from './behaviour.ts';
+import { marked } from '../../manifests/field-marks.ts';
 
 const behavioursMax = 5000;
 const listMax = 100;
@@ -83,7 +84,10 @@ const behaviourKeys: Schema = {
   uses: { type: 'object', additionalProperties: usageSchema('1Gi or 10', growth) },
   serve: serveSchema,
   'depends-on': listOf(dependency, 0),
-  exec: listOf(objectSchema({ command: name, stdout: {}, stderr: { type: 'string' }, code: exitCode })),
+  exec: marked(
+    'patterns',
+    listOf(objectSchema({ command: name, stdout: {}, stderr: { type: 'string' }, code: exitCode })),
+  ),
   http: listOf(
     objectSchema({
       method: { enum: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] },

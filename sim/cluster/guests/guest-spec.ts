@@ -20,6 +20,7 @@ import { builtInComponents } from '../perturbations/selection.ts';
 import type { ScenarioScope } from '../input/scenario-scope.ts';
 import type { GuestSpec } from './guest.ts';
 import { expandComponents, validateComponents } from './replaced-components.ts';
+import { marked } from '../../manifests/field-marks.ts';
 
 /** A schema-valid item of `controllers`. */
 export type RawGuest = ValueOf<typeof guestsSchema.items>;
@@ -48,8 +49,8 @@ export const guestsSchema = {
         minLength: 1,
         description: 'the path of a Go package, a .wasm file, or a JavaScript or TypeScript file',
       },
-      args: { type: 'array', items: labelsSchema['additionalProperties'] },
-      env: labelsSchema,
+      args: marked('arguments', { type: 'array', items: labelsSchema['additionalProperties'] }),
+      env: marked('settings', labelsSchema),
       image: { type: 'string', minLength: 1 },
       replaces: { type: 'array', minItems: 1, items: { type: 'string' } },
       serviceAccount: {

@@ -16,8 +16,8 @@ import type { Address } from '../../../src/platform/network.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { OutputStream } from '../../../src/platform/processes.ts';
-import { Redaction } from '../../manifests/redaction.ts';
 import type { LiveAccess } from '../live-access.ts';
+import { runRedactionOf } from '../record/run-redaction.ts';
 
 export interface ExecRequest {
   readonly pod: Pod;
@@ -46,12 +46,12 @@ const connectMillisMax = 10_000;
 const errorLengthMax = 300;
 
 /** Each result forwards a port to every node that it uses, until the end of the run. */
-export function commandAccessOf({ cluster, bus }: LiveAccess): CommandAccess {
+export function commandAccessOf({ scenario, cluster, bus }: LiveAccess): CommandAccess {
   const platform = createOsPlatform({ hostname: 'operator' });
-  const redaction = new Redaction();
+  const redaction = runRedactionOf(scenario);
   const ports = new Map<string, Promise<number>>();
   return {
-    redact: (text) => redaction.output(text, bus.state.list(secrets)),
+    redact: (text) => redaction.learn({ objects: bus.state.list(secrets) }).output(text),
     exec: kubeletExec(platform, async (name) => {
       const machine = cluster.machineOf({ name });
       if (!ports.has(name)) ports.set(name, machine.forwardPort(kubeletPort));

@@ -1,4 +1,4 @@
-/** Collects what a real run keeps, and writes it to the run's directory without the values of Secrets. */
+/** Collects what a real run keeps, and writes it to the run's directory without credentials. */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,8 @@ import { formatYaml } from '../../../src/api/yaml/format.ts';
 import { isKind, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
 import { podProblems } from '../../cluster/pod-problems.ts';
-import { Redaction } from '../../manifests/redaction.ts';
+import type { Redaction } from '../../manifests/redaction.ts';
+import { recordCredentials } from '../../runner/output-guard.ts';
 import type { ParsedScenario } from '../../scenario/parse-scenario.ts';
 import { Recorder } from '../../scenario/recording/recorder.ts';
 import {
@@ -24,6 +25,7 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { RealReport } from '../real-report.ts';
 import type { TestHostCluster } from '../test-host-cluster.ts';
 import { PodLogs, type ContainerLog } from './pod-logs.ts';
+import { redactFiles, runRedactionOf } from './run-redaction.ts';
 
 const eventsMax = 20_000;
 /** The page has only the last lines of each file, so that it stays usable. */
@@ -40,9 +42,7 @@ export class RunRecord implements Checker {
   readonly #scenario: Scenario & Partial<Pick<ParsedScenario, 'raw'>>;
   readonly #state: ClusterState;
   readonly #events: Lines[number][] = [];
-  /** Every value that a Secret has had, in base64. */
-  readonly #secrets = new Set<string>();
-  readonly #redaction = new Redaction();
+  readonly #redaction: Redaction;
   readonly #raw: ParsedScenario['raw'] | undefined;
   readonly #timer: NodeJS.Timeout;
   #epochMillis: number | undefined;
@@ -54,6 +54,7 @@ export class RunRecord implements Checker {
   ) {
     this.#scenario = scenario;
     this.#state = state;
+    this.#redaction = runRedactionOf(scenario);
     this.#raw = this.#redaction.data(scenario.raw);
     this.recorder = new Recorder(
       cluster,
@@ -79,7 +80,8 @@ export class RunRecord implements Checker {
     // A container may be gone again before the next poll.
     if (observation.type !== 'object-changed') return void this.podLogs.collect();
     if (!isKind(observation.object, secrets)) return;
-    for (const value of Object.values(observation.object.data ?? {})) this.#secrets.add(value);
+    this.#redaction.learn({ objects: [observation.object] });
+    recordCredentials({ objects: [observation.object] });
   }
 
   addEvent({ type = 'Normal', reason = '', message = '', involvedObject, count = 1 }: CoreEvent): void {
@@ -102,10 +104,7 @@ export class RunRecord implements Checker {
 
   /** Removes credentials from a container's output or from a message. */
   redact(text: string): string {
-    return this.#redaction.output(
-      text,
-      [...this.#secrets].map((value) => ({ data: { value } })),
-    );
+    return this.#redaction.output(text);
   }
 
   /** `calls` are the operations of the workloads on the application. */
@@ -162,7 +161,8 @@ export class RunRecord implements Checker {
       extensions: {},
       steps: steps.map((step) => formatYaml(step, { isInline: () => true }).trim()),
     };
-    writeFileSync(join(directory, recordingFile), JSON.stringify(page));
+    writeFileSync(join(directory, recordingFile), JSON.stringify(this.#redaction.report(page)));
+    redactFiles(directory, this.#redaction);
   }
 }
 

@@ -10,6 +10,7 @@ import { readManifestText } from './manifest-text.ts';
 import { needsRendering, render, toolFor } from './render-manifests.ts';
 import { renderingSecondsMax, withTimeLimit } from './repository/limits.ts';
 import type { HostOptions } from './repository/workspace.ts';
+import { recordCredentials } from '../output-guard.ts';
 
 /**
  * Returns a function that reads the manifests of a scenario in `directory`. With `sharesRenderings`, later readers
@@ -20,7 +21,7 @@ export function fileReader(
   { sharesRenderings = false, ...host }: HostOptions & { readonly sharesRenderings?: boolean } = {},
 ): ReadFile {
   const renderings = new Map<string, Rendering>();
-  return (name, options = {}) => {
+  const read: ReadFile = (name, options = {}) => {
     const path = resolve(directory, name);
     if (options.digests !== undefined) return readDigests(options.digests, path);
     if (options.follows === true) confine(path);
@@ -47,6 +48,13 @@ export function fileReader(
     const text = readManifestText(path);
     if (text !== undefined) return text;
     throw new Error(`cannot read ${name}: it does not exist; paths are relative to the scenario's directory`);
+  };
+  return (name, options) => {
+    // The errors of Helm may quote an assignment.
+    if (options?.set !== undefined) recordCredentials({ scenario: { objects: [{ set: options.set }] } });
+    const content = read(name, options);
+    recordCredentials({ files: [content] });
+    return content;
   };
 }
 

@@ -20,6 +20,7 @@ import type { StoreHosts } from '../../cluster/store-hosts.ts';
 import type { Effect } from '../effects.ts';
 import type { OpenAccess } from '../extensions/cluster-access.ts';
 import { hostFault, type Declarations } from './footprint.ts';
+import { marked } from '../../manifests/field-marks.ts';
 
 /**
  * Gives an action access to the hosts of a run by role. Available both in simulation and on real processes.
@@ -251,7 +252,11 @@ export const manifestSchema: Schema = either(
       file: { type: 'string', minLength: 1, description: 'the path of a manifest or a directory' },
       namespace: { type: 'string', minLength: 1 },
       values: { type: 'array', items: { type: 'string' }, description: "a list of a chart's values files" },
-      set: { type: 'array', items: { type: 'string' }, description: 'a list such as [replicas=3]' },
+      set: marked('values', {
+        type: 'array',
+        items: { type: 'string' },
+        description: 'a list such as [replicas=3]',
+      }),
       release: { type: 'string', minLength: 1 },
       upgrade: { type: 'boolean' },
       patches: { type: 'array', items: { type: 'object' }, description: 'a list of partial objects' },

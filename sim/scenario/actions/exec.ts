@@ -8,6 +8,7 @@ import {
   type CommandPlace,
 } from '../workloads/data-workloads.ts';
 import { operation, podSelectorProperties, type OperatorContext, type PortableAction } from './action.ts';
+import { marked } from '../../manifests/field-marks.ts';
 
 export type ExecStep = CommandPlace & { readonly command: string | readonly (string | number)[] };
 
@@ -30,13 +31,13 @@ export const exec: PortableAction<ExecStep> = {
       {
         ...commandPlaceProperties,
         count: podSelectorProperties.count,
-        command: {
+        command: marked('command', {
           type: ['string', 'array'],
           pattern: '\\S',
           minItems: 1,
           items: { type: ['string', 'integer'], description: 'a word of the command; put it in quotes' },
           description: 'a shell command, or a list of a program and its arguments',
-        },
+        }),
       },
       ['command'],
     ),

@@ -22,6 +22,7 @@ import { patchObject, refText } from '../../cluster/admin/requests.ts';
 import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
 import { operation, type PortableAction } from './action.ts';
 import { pendingEffect } from '../effects.ts';
+import { marked } from '../../manifests/field-marks.ts';
 
 const types = ['merge', 'strategic', 'json'] as const;
 
@@ -43,9 +44,9 @@ const jsonOperation = objectSchema(
 );
 
 const schema = referenceSchema('{deployment: web, merge: {spec: {paused: true}}}', {
-  merge: { type: 'object' },
-  strategic: { type: 'object' },
-  json: { type: 'array', items: jsonOperation, minItems: 1 },
+  merge: marked('patch', { type: 'object' }),
+  strategic: marked('patch', { type: 'object' }),
+  json: marked('patch', { type: 'array', items: jsonOperation, minItems: 1 }),
   subresource: { const: 'status' },
 });
 

@@ -94,5 +94,5 @@ export class FaultLog {
 function stepText({ action, written }: Step): string {
   const { kind, metadata } = mapOf(written);
   const name = textOf(mapOf(metadata)['name']);
-  return `${action.name}: ${name === '' ? inlineYaml(new Redaction().data(written)) : `${textOf(kind)} ${name}`}`;
+  return `${action.name}: ${name === '' ? inlineYaml(new Redaction(action.schema).data(written)) : `${textOf(kind)} ${name}`}`;
 }

@@ -41,6 +41,8 @@ export interface PageData {
   readonly recording: Recording;
   /** The manifests that the scenario references, by `readKeyOf`. */
   readonly files: Readonly<Record<string, ReturnType<ReadFile>>>;
+  /** Set if the scenario or its files have placeholders instead of values, so that a run in the page can differ. */
+  readonly hasPlaceholders?: boolean;
   /** The files of the scenario's policy, if it names one. */
   readonly policy: PolicyBundle | undefined;
   /** The compiled files of the scenario's extensions, by the path that it names. */

@@ -14,6 +14,7 @@ import {
   type Schema,
 } from '../../cluster/input/schema.ts';
 import type { PodSelector } from '../../cluster/roles.ts';
+import { marked } from '../../manifests/field-marks.ts';
 
 export const dataKinds = ['set', 'register'] as const;
 export type DataKind = (typeof dataKinds)[number];
@@ -68,7 +69,11 @@ export const commandPlaceProperties = {
   container: { type: 'string' },
 } as const;
 
-const scriptSchema: Schema = { type: 'string', pattern: '\\S', description: 'a shell command' };
+const scriptSchema: Schema = marked('command', {
+  type: 'string',
+  pattern: '\\S',
+  description: 'a shell command',
+});
 
 function schemaOf(kind: DataKind): Schema {
   const write = writeKeys[kind];

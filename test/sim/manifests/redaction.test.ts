@@ -8,10 +8,31 @@ import { Redaction } from '../../../sim/manifests/redaction.ts';
 import { exporterFor } from '../../../sim/runner/exported-scenario.ts';
 import { readSavedPage, recordPage } from '../../../sim/runner/view-page.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
+import { scenarioSchema } from '../../../sim/scenario/scenario-schema.ts';
+import { freeTextFields } from '../../../src/api/schema/free-text-fields.ts';
+import { structNamed } from '../../../src/api/schema/library.ts';
 
 const secret = (fields) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'db' }, ...fields });
 const encoded = btoa('CANARY');
 const expectClean = (text) => expect(text).not.toMatch(new RegExp(`CANARY|${encoded}`));
+const create = (...inputs) => new Redaction(scenarioSchema).learn(...inputs);
+const selecting = (setting) => create({ scenario: { behaviours: [{ setting }] } });
+
+/** Returns each place of a scenario that can have a step, an item of `objects` or a top-level key. */
+function scenariosWith(part) {
+  const isStep = 'patch' in part || 'exec' in part;
+  const isTopLevel = ['workload', 'controllers', 'behaviours'].some((key) => key in part);
+  const scenario = isTopLevel ? part : { [isStep ? 'timeline' : 'objects']: [part] };
+  if (isTopLevel || isStep) return [scenario, { remedy: scenario }];
+  return [scenario, { remedy: scenario }, { timeline: [{ apply: part }, { deploy: { objects: [part] } }] }];
+}
+
+/** Returns the redacted text of the scenarios with a part, and for an object also that of its file. */
+function exportsOf(part, comment = '') {
+  const texts = scenariosWith(part).map((scenario) => JSON.stringify(create().data(scenario)));
+  const isObject = texts.length === 3 && !('file' in part);
+  return [...texts, isObject ? create().file(JSON.stringify(part) + comment) : ''].join('\n');
+}
 
 it.each([
   secret({ data: { a: encoded }, stringData: { b: 'CANARY', c: 'user: x\npassword: CANARY\n' } }),
@@ -28,9 +49,7 @@ it.each([
   { kind: 'HelmRelease', spec: { values: { auth: { adminPassword: 'CANARY' } } } },
   { kind: 'ConfigMap', data: { dsn: 'postgres://shop:CANARY@db/shop' } },
 ])('removes the credential from %j', (value) => {
-  const redaction = new Redaction();
-  expectClean(JSON.stringify(redaction.data(value)));
-  expectClean(redaction.file(JSON.stringify(value)));
+  expectClean(exportsOf(value));
 });
 
 it('keeps what the models read: hosts, ports, selected settings, and whether a value changed', () => {
@@ -42,7 +61,7 @@ it('keeps what the models read: hosts, ports, selected settings, and whether a v
     same: 'three',
     other: 'four',
   };
-  expect(new Redaction(['mode=fast']).data(secret({ stringData })).stringData).toEqual({
+  expect(selecting('mode=fast').data(secret({ stringData })).stringData).toEqual({
     url: 'postgres://db:5432/redacted-1',
     DB_HOST: 'db.shop',
     config: 'redacted-2\nhost = cache:6379\nmode=fast',
@@ -69,7 +88,20 @@ const settingsWith = (value) => [
   { patch: { pod: 'a', json: [{ op: 'add', path: '/spec/containers/0/command/2', value }] } },
   { patch: { configmap: 'a', json: [{ op: 'add', path: '/data/0', value }] } },
   { exec: { pods: {}, command: `mysql -p${value}` } },
+  { workload: { set: [{ add: `redis-cli -a ${value} sadd s $VALUE` }] } },
+  {
+    workload: { register: [{ setup: `login ${value}`, write: `put -a ${value}`, read: `get -a ${value}` }] },
+  },
   { workload: { set: { add: `redis-cli -a ${value} sadd s $VALUE` } } },
+  { controllers: [{ args: [value] }] },
+  ...[
+    `echo ${value}`,
+    `echo the password is ${value}`,
+    `echo admin ${value} > /run/login`,
+    `echo admin ${value} | chpasswd`,
+    `login $(true; echo admin ${value}; true)`,
+    `{ true; echo admin ${value}; } > /run/login`,
+  ].map((command) => ({ exec: { pods: {}, command } })),
   { controllers: [{ env: { SIGNING: value } }] },
 ];
 const namesWith = (value) => [
@@ -100,7 +132,7 @@ it.each([
 ])('removes %s from a setting with any name', (credential) => {
   const values = [...settingsWith(credential), ...namesWith(credential)];
   for (const value of values) {
-    const text = new Redaction().file(`${JSON.stringify(value)}\n# It was ${credential}.\n`);
+    const text = exportsOf(value, `\n# It was ${credential}.\n`);
     expect(text).not.toContain(credential.slice(0, 8));
     expect(text).not.toContain(btoa(credential));
   }
@@ -139,7 +171,28 @@ it('keeps the words that a run depends on', () => {
     { behaviours: [{ exec: [{ command: 'pg_ctl promote *' }] }] },
     { kind: 'CustomResourceDefinition', spec: { properties: { env: { type: 'array' } } } },
   ];
-  expect(new Redaction(['MODE=fast']).data(values)).toEqual(values);
+  const scenarios = values.flatMap(scenariosWith);
+  expect(scenarios.map((one) => selecting('MODE=fast').data(one))).toEqual(scenarios);
+});
+
+it.each([
+  'echo warming the cache; sleep 5',
+  'until nc -z db 5432; do echo "Waiting for the database..." >&2; sleep 1; done && echo started',
+  'cat /data/0',
+  'echo $VALUE >>/data/0 2>&1',
+])('keeps the harmless command %s', (command) => {
+  const scenario = {
+    objects: [pod({ command: ['sh', '-c', command] })],
+    workload: { set: [{ read: command }] },
+  };
+  expect(create({ scenario }).data(scenario)).toEqual(scenario);
+});
+
+it('marks only fields that the API has', () => {
+  for (const [type, marks] of Object.entries(freeTextFields))
+    expect(structNamed(type).fields.map(({ name }) => name)).toEqual(
+      expect.arrayContaining(Object.keys(marks)),
+    );
 });
 
 it('keeps a word of a value only if the input has it as a name or a choice', () => {
@@ -150,11 +203,12 @@ it('keeps a word of a value only if the input has it as a name or a choice', () 
     'templates/a.yaml': '{{ if eq .Values.a "replication" }}{{ .Values.g | default "opensesame" }}{{ end }}',
     'values.schema.json': '{"properties": {"b": {"enum": ["gold"]}, "f": {"default": "changeme"}}}',
   };
-  const words = Redaction.publicWordsOf({ labels: { team: 'blue' }, set }, [
+  const scenario = { labels: { team: 'blue' }, objects: [{ file: 'chart', set }] };
+  const files = [
     JSON.stringify(definition),
     { documents: [{ object: { kind: 'Service', metadata } }], sources },
-  ]);
-  expect(new Redaction([], words).data({ set }).set).toEqual([
+  ];
+  expect(create({ scenario, files }).data(scenario).objects[0].set).toEqual([
     ...set.slice(0, -2),
     'f=redacted-1',
     'g=redacted-2',
@@ -179,12 +233,15 @@ it("drops comments and a chart's sources, and the lines of Secrets from output",
   const redaction = new Redaction();
   expectClean(redaction.file('kind: Pod # It was CANARY.'));
   expect(redaction.file({ documents: [], sources: { 'a.yaml': 'CANARY' } }).sources).toEqual({});
-  expect(redaction.output('no CANARY!', [{ data: { a: btoa('first\nCANARY') } }])).toBe('no redacted-1!');
+  expect(
+    redaction.learn({ objects: [secret({ data: { a: btoa('first\nCANARY') } })] }).output('no CANARY!'),
+  ).toBe('no redacted-2!');
 });
 
 it('replaces a number that can be a credential with another number', () => {
   const values = { pin: 48_151_623, password: 1234, port: 8080 };
-  expect(new Redaction().data({ values })).toEqual({ values: { pin: 1, password: 2, port: 8080 } });
+  const { spec } = create().data({ kind: 'HelmRelease', spec: { values } });
+  expect(spec).toEqual({ values: { pin: 1, password: 2, port: 8080 } });
 });
 
 it('omits the output of programs from the page of a real run unless a flag asks for it', () => {
@@ -252,6 +309,7 @@ it('has no value in a page or a saved scenario unless a flag asks for it, and th
   const page = await recordPage(source, 1);
   expect(JSON.stringify(page.recording.report.chain)).toContain('patch');
   expectClean(JSON.stringify(page));
+  expect(page.hasPlaceholders).toBe(true);
   expect(parseScenario(page.recording.scenario, 'page', (...read) => page.files[readKeyOf(...read)]).ok).toBe(
     true,
   );

@@ -5,6 +5,7 @@ import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { loadScenario } from '../../../../sim/runner/source.ts';
 import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
+import { withoutCredentials } from '../../../../sim/runner/output-guard.ts';
 
 interface HistoryOptions extends SwarmFlags {
   readonly seed: string;
@@ -39,6 +40,6 @@ Examples:
       checkOutputs({ flag: '--out', path: options.out });
       const text = await exportHistory(scenario, seed, options.format);
       if (options.out === undefined) process.stdout.write(text);
-      else writeOutput({ flag: '--out', path: options.out }, text);
+      else writeOutput({ flag: '--out', path: options.out }, withoutCredentials(text));
     });
 }

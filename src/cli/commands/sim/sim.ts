@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 
 import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
 import { includeSecretsOption } from '../../../../sim/runner/exported-scenario.ts';
+import { guardOutputs } from '../../../../sim/runner/output-guard.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
 import type { SimOptions } from './run.ts';
 import { addScenarioArguments } from './scenario-arguments.ts';
@@ -38,6 +39,11 @@ function addSimCommand(program: Command): Command {
     // Flags that follow a subcommand belong to the subcommand.
     .enablePositionalOptions()
     .hook('preAction', tuneEngineForGuests)
+    .hook('preAction', (_, action) => {
+      // A swarm seed has no credentials of the user.
+      const { includeSecrets, swarm } = action.opts<Partial<SimOptions>>();
+      if (includeSecrets !== true && swarm !== true) guardOutputs();
+    })
     .description(
       'run a failure scenario with a simulated network, disks and clocks; the seed determines the run',
     )

@@ -74,6 +74,7 @@ import { testOutput, writeTestOutput } from './output.ts';
 import { checkOutputs } from '../../../../host/files/output-path.ts';
 import { recordProgram } from '../../../../../sim/runner/guest-programs.ts';
 import { exporterFor } from '../../../../../sim/runner/exported-scenario.ts';
+import { recordCredentials } from '../../../../../sim/runner/output-guard.ts';
 
 const randomSeedsDefault = '1..20';
 /** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
@@ -277,6 +278,7 @@ function loadTest(
     env: parseEnvironment(options.controllerEnv),
     ...identity,
   };
+  recordCredentials({ scenario: { controllers: [controller], timeline: changes.flat() } });
   return {
     test: {
       controller,
@@ -305,6 +307,7 @@ function loadChanges(file: string, catalog: ObjectCatalog, namespace: string | u
   const text = existsSync(file) && statSync(file).isFile() ? readConfinedInput(file) : undefined;
   if (text === undefined)
     throw usageError(`invalid --changes ${JSON.stringify(file)}: expected the path of a YAML file`);
+  recordCredentials({ files: [text] });
   const parsed = parseChanges(
     text,
     file,

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 
 import { patchHeader } from '../../../../../sim/application/remedies/patch-files.ts';
+import { withoutCredentials } from '../../../../../sim/runner/output-guard.ts';
 import { confine } from '../../../../host/files/confined-file.ts';
 import { readTextIfExists } from '../../../../host/files/config-file.ts';
 import { writeOutput, type Output } from '../../../../host/files/output-path.ts';
@@ -32,7 +33,12 @@ export function testOutput(flag: string, file: string): Output & { readonly path
 
 /** @throws UserError */
 export function writeTestOutput(flag: string, file: string, text: string): void {
-  writeOutput(testOutput(flag, file), text);
+  const shown = withoutCredentials(text);
+  writeOutput(testOutput(flag, file), shown);
+  if (flag === '--patch' && shown !== text)
+    process.stderr.write(
+      `${file} has placeholders instead of credentials; fill them in before you apply it, or use --include-secrets.\n`,
+    );
 }
 
 export function hasContent(file: string): boolean {
