@@ -15,11 +15,11 @@ export function withEvidence(
   faults: readonly FaultCounts[],
 ): readonly ItemEffect[] {
   return effects.map((item, i) => {
-    if (!item.tookEffect) return item;
-    if (item.kind !== 'step') return itemEffect(item, whyUnobserved(item.name, faults) ?? true);
+    if (item.kind !== 'step')
+      return itemEffect(item, item.reason ?? whyUnobserved(item.name, faults) ?? true);
     const fault = faults.find(({ index }) => index === i);
     assert(fault === undefined || fault.action === item.name, 'the effects begin with those of the steps');
-    const reason = fault && whyMissed(fault);
+    const reason = fault && (item.reason ?? whyMissed(fault));
     if (reason === undefined) return item;
     // A remedy may make an operation harmless, but a fault that misses has not tested the remedy.
     return itemEffect(fault!.kind === 'operation' ? item : { ...item, isOptional: false }, reason);

@@ -33,6 +33,7 @@ const clientsMax = 32;
 const operationsMax = 200_000;
 const outputShownMax = 200;
 const retryMillis = 250;
+const awaitReadMillis = 20;
 /** The least timeout of `setup` and of the first read, which may be long. */
 const slowCommandMillis = 10_000;
 /** The least timeout of a final read. One that is killed may go on in the application, and disturb the next. */
@@ -50,6 +51,8 @@ export class DataWorkload {
   readonly #options: DataWorkloadOptions;
   /** By the pod's UID. */
   readonly #clients = new Map<string, PodClient>();
+  /** The latest successful read of each client. */
+  readonly #lastReads = new WeakMap<PodClient, DataOperation>();
   #ignored: ReadonlySet<string> = new Set();
   #lastProblem = '';
   #isHopeless = false;
@@ -106,10 +109,10 @@ export class DataWorkload {
     const started = new WeakSet<PodClient>();
     const failure = Promise.withResolvers<never>();
     const loops: Promise<void>[] = [];
-    while (!this.#isStopped) {
+    for (let isLate = false; !this.#isStopped; isLate = true) {
       for (const client of this.#refreshClients().filter((one) => !started.has(one))) {
         started.add(client);
-        loops.push(...types.map((type) => this.#repeat(client, type).catch(failure.reject)));
+        loops.push(...types.map((type) => this.#repeat(client, type, isLate).catch(failure.reject)));
       }
       await Promise.race([sleep(retryMillis), failure.promise]);
     }
@@ -203,18 +206,28 @@ export class DataWorkload {
     }
   }
 
-  async #repeat(client: PodClient, type: 'write' | 'read'): Promise<void> {
+  /** `isLate` is set if the pod has appeared since time 0, and so perhaps after an outage. */
+  async #repeat(client: PodClient, type: 'write' | 'read', isLate: boolean): Promise<void> {
     const { entry, now, sleep } = this.#options;
     const isActive = (): boolean => !this.#isStopped && !client.isClosed;
-    while (isActive() && this.history.length < operationsMax) {
+    for (let hasWritten = !isLate; isActive() && this.history.length < operationsMax;) {
+      if (entry.kind === 'register' && type === 'write' && !hasWritten)
+        await this.#awaitRead(client, isActive);
       const startMillis = now();
-      const isSent =
-        type === 'write'
-          ? (await this.#perform(client, type)).operation !== undefined
-          : (await this.#read(client, false)) !== undefined;
+      const write = type === 'write' ? await this.#perform(client, type) : undefined;
+      const isSent = (write ? write.operation : await this.#read(client, false)) !== undefined;
+      hasWritten = write?.result.ok === true;
       const nextMillis = startMillis + Math.max(entry.everyMillis, isSent ? 0 : retryMillis);
       for (let left; isActive() && (left = nextMillis - now()) > 0;) await sleep(Math.min(retryMillis, left));
     }
+  }
+
+  /** Waits for a client's next successful read, so that its write does not hide a value that an outage has lost. */
+  async #awaitRead(client: PodClient, isActive: () => boolean): Promise<void> {
+    const { entry, now, sleep } = this.#options;
+    const [before, deadline] = [this.#lastReads.get(client), now() + entry.timeoutMillis];
+    while (this.#lastReads.get(client) === before && isActive() && now() < deadline)
+      await sleep(awaitReadMillis);
   }
 
   async #readFirst(client: PodClient): Promise<boolean> {
@@ -245,6 +258,7 @@ export class DataWorkload {
         ? { count: lines.length }
         : lines.length > 0 && { value: lines.join(' ') };
     this.history.push({ ...operation, ...found });
+    this.#lastReads.set(client, operation);
     return { pod: client.name, invokedMillis: operation.invokedMillis, lines };
   }
 

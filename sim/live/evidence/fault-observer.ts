@@ -16,11 +16,11 @@ import type { TargetHost } from '../../engine/fault-target.ts';
 import type { Performed } from '../../scenario/actions/action.ts';
 import { exec } from '../../scenario/actions/exec.ts';
 import { isDegraded } from '../../scenario/actions/link-effects.ts';
-import { scale } from '../../scenario/actions/scale.ts';
 import type { Step } from '../../scenario/scenario.ts';
 import { isDataKind } from '../../scenario/workloads/data-workloads.ts';
 import type { HostPath } from '../host-path.ts';
 import type { CreateParts, LiveAccess, LivePart, PartResult } from '../live-access.ts';
+import { faultKindOf } from './fault-kind.ts';
 import { PacketCounter, type CountedPackets } from './packet-counter.ts';
 import { PodObserver } from './pod-observer.ts';
 
@@ -89,7 +89,7 @@ class FaultObserver implements LivePart {
   }
 
   stepStarted(step: Step): void {
-    const kind = kindOf(step);
+    const kind = faultKindOf(step, this.#live.bus.state);
     if (kind === undefined) return;
     this.#scan();
     this.#count();
@@ -237,16 +237,6 @@ class FaultObserver implements LivePart {
       fault.flows.set(`${from} ${to}`, { from, to, packets });
     }
   }
-}
-
-/** Returns undefined for a step that only changes objects, because it may be meant to leave the application alone. */
-function kindOf({ action, value, written }: Step): ObservedFault['kind'] | undefined {
-  if (action === exec) return 'command';
-  const { writes, cordons, deleted } = action.targets(value);
-  const isFault = deleted?.some(({ resource }) => resource.kind === pods.kind) ?? true;
-  if (writes !== undefined || cordons === true || action === scale || !isFault) return undefined;
-  if (action.isOperation === true) return 'operation';
-  return action.touches(written).requests === 'connections' ? 'links' : 'hosts';
 }
 
 function isFaulty(path: HostPath): boolean {

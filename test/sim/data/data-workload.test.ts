@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { countTimeline, dataVerdictOf } from '../../../sim/checks/data/data-verdict.ts';
+import { checkRegister } from '../../../sim/checks/data/register-checker.ts';
 import { DataWorkload } from '../../../sim/live/data/data-workload.ts';
 import { dataEntriesOf } from '../../../sim/scenario/workloads/data-workloads.ts';
 import { err, ok } from '../../../src/base/result.ts';
@@ -202,6 +203,17 @@ it('does not pass on a lucky series of reads from the intact replica, and says t
     read: ({ stored }) => without(stored, ++reads % 6 === 0 && '1009'),
   });
   expect(result).toMatchObject({ lost: ['1009'], disagreement: { missingFromAll: 0 } });
+});
+
+it('reads a register that has returned empty before it overwrites it', async () => {
+  let isDown = false;
+  const command = ({ stored }) => {
+    if (Date.now() > 1000 && Date.now() < 1500) [isDown, stored.length] = [true, 0];
+    else isDown = false;
+    return isDown ? err('refused') : undefined;
+  };
+  const { history } = await run({ kind: 'register', add: command, read: command, readMillis: () => 20 });
+  expect(checkRegister(history).type).toBe('not-linearizable');
 });
 
 it('ends slow reads at the time limit if none had damage', async () => {

@@ -64,7 +64,11 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
   it('find exactly the writes that are lost on a node that is cut off', async () => {
     const awaitWrites = 'n=$(wc -l <s); until [ $(wc -l <s) -gt $((n + 3)) ]; do sleep 0.1; done';
     const report = await run({
-      objects: [pod('db', 'agent-1', silentServer), service('db')],
+      objects: [
+        pod('db', 'agent-1', silentServer),
+        service('db'),
+        pod('idle', 'agent-1', silentServer, 'idle'),
+      ],
       workload: {
         service: [{ name: 'db', protocol: 'tcp', every: '500ms', timeout: '10s' }],
         set: [
@@ -84,6 +88,7 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
           exec: { pod: 'db', command: `${awaitWrites}; tail -n 3 s | head -n 2 >gone; ${awaitWrites}` },
         },
         { at: '+0s', heal: 'all' },
+        { at: '+0s', 'kill-containers': { pod: 'idle' } },
         { at: '+0s', apply: job },
       ],
       expect: { finally: [{ 'job-succeeded': 'verify' }] },
@@ -91,8 +96,14 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
     expect(report.violations).toMatchObject([
       { checker: 'set', message: expect.stringMatching(/^2 of \d+ acknowledged/) },
     ]);
-    expect(report.effects.filter(({ tookEffect }) => !tookEffect)).toEqual([]);
+    // The pod and its clients are on one node, and nothing uses the other pod.
+    expect(report.effects.filter(({ tookEffect }) => !tookEffect)).toMatchObject([
+      { name: 'cut', reason: expect.stringMatching(/^it hit no packet and no process/) },
+      { name: 'kill-containers', reason: expect.stringMatching(/^it hit no packet and no process/) },
+    ]);
     expect(report.services).toMatchObject([{ status: 'measured', failures: 0 }]);
+    const observed = { writesAfterRecovery: 1, podsRead: 1, podsUnread: [] };
+    expect(report.data).toMatchObject([{ observed }, { observed }]);
     const lost = { pod: 'default/db', node: 'agent-1', step: { action: 'exec' } };
     expect(report.data).toMatchObject([{ lost: [lost, lost], unexpected: [] }, { isLinearizable: true }]);
     const history = readFileSync(join(report.folder, 'data-history.jsonl'), 'utf8').trim().split('\n');
@@ -122,7 +133,7 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
       const forward = `require('http').createServer((_, s) => fetch('http://db', {signal: AbortSignal.timeout(500)}).then(() => s.end(), () => s.writeHead(500).end())).listen(80)`;
       const web = (i) => pod(`web-${i}`, `agent-${i}`, [process.execPath, '-e', forward], 'web');
       const db = [process.execPath, '-e', "require('http').createServer((_, s) => s.end()).listen(80)"];
-      const { services } = await run({
+      const { services, evidence } = await run({
         cluster: { servers: 1, agents: 2 },
         objects: [web(1), web(2), pod('db', 'agent-2', db), service('web'), service('db')],
         workload: { service: [{ name: 'web', every: '500ms' }] },
@@ -134,6 +145,8 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
       expect(services[0].outages.findLast(({ extent }) => extent === 'full').cause).toMatch(
         /^pod web-1 had no fault but failed too/,
       );
+      expect(evidence).toMatchObject([{ action: 'cut', clients: [{ ran: 1 }] }]);
+      expect(evidence[0].packets).toBeGreaterThan(0);
     });
 
   if (isThorough)
