@@ -14,6 +14,7 @@ import {
   type Item,
   type LoadedVersion,
 } from './inventory.ts';
+import { hasOnlyInertChanges } from './inert-metadata.ts';
 
 export const routeKinds = /^(?:Ingress|Gateway|VirtualService|HTTPProxy)$|Route(?:TCP|UDP)?$/;
 const policyKinds = /NetworkPolicy$|^(?:AuthorizationPolicy|PeerAuthentication|SecurityPolicy)$/;
@@ -76,7 +77,7 @@ export function changedObjects(change: Comparison): readonly Untested[] {
   return [...now.values(), ...deleted].flatMap((item) => {
     const label = culpritLabel(item);
     const [current, old] = [now.get(label), before.get(label)];
-    if (isUnderstood(item) || differencesOf(label, change).length === 0) return [];
+    if (isUnderstood(item) || hasOnlyInertChanges(item, change)) return [];
     const verb = old === undefined ? 'adds' : current === undefined ? 'deletes' : 'modifies';
     const remains =
       current !== undefined || [...now.values()].some((one) => one.namespace === item.namespace);

@@ -409,6 +409,25 @@ it('fails for a route, and accepts only that change of it', async () => {
   ).toMatchObject(rejected);
 });
 
+it.each([
+  ['passed', 'app.kubernetes.io/version', {}],
+  [
+    'incomplete',
+    'app.kubernetes.io/version',
+    { selector: { matchLabels: { 'app.kubernetes.io/version': '1' } } },
+  ],
+  ['passed', 'app', { podMetadata: { labels: { app: 'a' } } }],
+])('has %s for the label %s of a custom resource, beside one with %j', async (outcome, key, spec) => {
+  const filter = (value) => ({
+    apiVersion: 'example.com/v1',
+    kind: 'Filter',
+    metadata: { name: 'a', labels: { [key]: value } },
+  });
+  const chain = object('example.com/v1', 'Chain', 'b', { spec });
+  const test = await change({ filter: filter('1'), chain }, { filter: filter('2') });
+  expect((await run(test)).outcome).toBe(outcome);
+});
+
 it('omits only checksums in annotations from the digest of a change', async () => {
   const filter = (checksum, annotation) =>
     object('example.com/v1', 'Filter', 'web', { spec: { checksum } }, { 'checksum/secret': annotation });
