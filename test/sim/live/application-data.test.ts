@@ -86,6 +86,7 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
         {
           at: '+0s',
           exec: { pod: 'db', command: `${awaitWrites}; tail -n 3 s | head -n 2 >gone; ${awaitWrites}` },
+          wait: true,
         },
         { at: '+0s', heal: 'all' },
         { at: '+0s', 'kill-containers': { pod: 'idle' } },

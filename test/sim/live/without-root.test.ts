@@ -81,7 +81,7 @@ describe('sim --real without root', requires('user-namespaces', 'network-tools')
       expect: { bounds: { 'longest-outage': '2s' } },
     });
     expect(code, stderr).toBe(1);
-    const { violations, services, notes } = JSON.parse(stdout);
+    const { violations, services, notes, evidence } = JSON.parse(stdout);
     const cause = expect.stringMatching(/both replicas of together were on agent-\d, which lost power/);
     expect(violations).toMatchObject([{ checker: 'longest-outage', message: cause }]);
     expect(services, JSON.stringify(services.map(({ outages }) => outages))).toMatchObject([
@@ -92,6 +92,8 @@ describe('sim --real without root', requires('user-namespaces', 'network-tools')
     expect(services[1].outages).toContainEqual(
       expect.objectContaining({ extent: 'partial', reason: 'node-failure' }),
     );
+    expect(evidence).toMatchObject([{ action: 'crash', clients: [{ ran: 1 }, { ran: 1 }] }]);
+    expect(Math.min(evidence[0].packets, evidence[0].processes)).toBeGreaterThan(0);
     expect(notes).toContainEqual(expect.stringContaining('a crash keeps unsynced writes'));
     expect(readdirSync(directory).filter((name) => name.startsWith('drydock-cluster-'))).toEqual([]);
   }, 240_000);
