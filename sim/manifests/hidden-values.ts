@@ -24,6 +24,8 @@ interface Hidden extends KnownValue {
 const outputLengthMin = 4;
 const distinctiveLengthMin = 6;
 const tokenLengthMin = 8;
+/** A longer word is data. */
+const tokenLengthMax = 4096;
 /** A word, a number, or a piece of JSON whose replacement would make a JSON report invalid. */
 const ordinary = /^(?:[A-Za-z][a-z]{0,11}|[^\p{L}]*)$|"\s*[:,]/u;
 const delimiters = /^[\s"'`,\\[\]{}]+|[\s"'`,\\[\]{}]+$/g;
@@ -56,6 +58,8 @@ export class HiddenValues {
 
   /** Adds the value of a Secret or a credential. `kept` is the part of it that an exported copy still has. */
   addCredential(value: string, kept = ''): void {
+    // A keystore or an archive has thousands of words, and no output has them as text.
+    if (value.length > tokenLengthMax && value.includes('\uFFFD')) return;
     const lines = value.trim().split('\n');
     const text = value.replaceAll(delimiters, '');
     const isDistinctive =
@@ -75,6 +79,7 @@ export class HiddenValues {
 
   /** Adds a word that no allow list has. `isWhole` is set if it is all of a variable's value or of an argument. */
   addWord(word: string, isWhole: boolean): void {
+    if (word.length > tokenLengthMax) return;
     // A flag such as `-p` may have its value without a separator.
     const parts = [word.replace(/^-[a-z]/, ''), ...word.split(/[^\w+/-]+/), ...word.split(/[^A-Za-z0-9]+/)];
     for (const text of new Set(parts.map((part) => part.replaceAll(delimiters, ''))))

@@ -21,8 +21,8 @@ const partLengthMin = 7;
 const partLength = 16;
 /** The parts of this many characters of a value are searched. */
 const encodedLengthMax = 512;
-/** A pattern of a longer value exceeds the limits of the regular expression engine. */
-const patternLengthMax = 2000;
+/** A longer value is found as it is, or else by its start, because its pattern would take long to compile. */
+const patternLengthMax = 200;
 const runs = new RegExp(`[A-Za-z0-9]{${keyLength},}`, 'g');
 /** An escape sequence is matched first, because its letters do not belong to the base64 after it. */
 const encodedRuns = new RegExp(
@@ -31,20 +31,23 @@ const encodedRuns = new RegExp(
 );
 const wordStart = String.raw`(?<=^|[^A-Za-z0-9]|\\[nrt]|\\u[\da-f]{4}|%[\dA-F]{2}|\[\d+m)`;
 
+/** The values with a part of each, by the start of that part. */
+type Index<V> = Map<string, { readonly part: string; readonly value: V }[]>;
+
 export class KnownValues<V extends KnownValue> {
-  /** Each value by the start of its longest run of letters and digits, or by '' if that is too short. */
-  readonly #plain = new Map<string, V[]>();
-  /** The parts of each value's base64, by their start. */
-  readonly #encoded = new Map<string, { readonly part: string; readonly value: V }[]>();
+  /** Each value by its longest run of letters and digits, which no escaping changes, or by '' if that is too short. */
+  readonly #plain: Index<V> = new Map();
+  /** Each value by the parts of its base64. */
+  readonly #encoded: Index<V> = new Map();
   readonly #patterns = new Map<V, RegExp>();
 
   add(value: V): void {
     const longest = (value.text.match(runs) ?? []).reduce((a, b) => (b.length > a.length ? b : a), '');
-    addEntry(this.#plain, longest, value);
+    addEntry(this.#plain, longest.slice(0, partLength), value);
   }
 
   addEncoded(value: V): void {
-    for (const part of encodedPartsOf(value.text)) addEntry(this.#encoded, part, { part, value });
+    for (const part of encodedPartsOf(value.text)) addEntry(this.#encoded, part, value);
   }
 
   /** Replaces the values that `isHidden` selects. Of base64 that contains one, it replaces the whole word. */
@@ -54,24 +57,25 @@ export class KnownValues<V extends KnownValue> {
     replacementOf: (value: V, isEncoded: boolean) => string,
   ): string {
     if (this.#plain.size + this.#encoded.size === 0) return text;
-    const candidates = new Set(this.#plain.get(''));
+    const candidates = new Set(this.#plain.get('')?.map(({ value }) => value));
     for (const run of new Set(text.match(runs)))
-      for (const value of entriesAt(run, this.#plain)) candidates.add(value);
+      for (const value of valuesIn(run, this.#plain)) candidates.add(value);
     const plain = [...candidates]
       .filter(isHidden)
       .toSorted((a, b) => b.text.length - a.text.length)
       .reduce(
         (rest, value) =>
-          rest.replaceAll(this.#patternOf(value), (found, placeholder) =>
+          (value.text.length > patternLengthMax
+            ? rest.replaceAll(value.text, () => replacementOf(value, false))
+            : rest
+          ).replaceAll(this.#patternOf(value), (found, placeholder) =>
             placeholder === undefined ? replacementOf(value, false) : found,
           ),
         text,
       );
     return plain.replaceAll(encodedRuns, (run) => {
-      const found = entriesAt(run, this.#encoded).find(
-        ({ part, value }) => run.includes(part) && isHidden(value),
-      );
-      return found === undefined ? run : replacementOf(found.value, true);
+      const found = valuesIn(run, this.#encoded).find(isHidden);
+      return found === undefined ? run : replacementOf(found, true);
     });
   }
 
@@ -84,19 +88,21 @@ export class KnownValues<V extends KnownValue> {
 /** The group matches a placeholder, which a value such as `acted` must not change. */
 function patternOf({ text, isWord }: KnownValue): RegExp {
   const start = Array.from(text.slice(0, patternLengthMax), characterPattern).join('');
-  const body = text.length > patternLengthMax ? String.raw`${start}[\w+/=-]*` : start;
+  const body = text.length > patternLengthMax ? String.raw`${start}[\w+/=.%-]*` : start;
   return new RegExp(`${isWord ? `${wordStart}${body}(?![A-Za-z0-9])` : body}|(redacted-\\d+)`, 'g');
 }
 
-function addEntry<T>(index: Map<string, T[]>, run: string, entry: T): void {
-  const key = run.slice(0, keyLength);
-  if (index.get(key)?.push(entry) === undefined) index.set(key, [entry]);
+function addEntry<V>(index: Index<V>, part: string, value: V): void {
+  const key = part.slice(0, keyLength);
+  if (index.get(key)?.push({ part, value }) === undefined) index.set(key, [{ part, value }]);
 }
 
-function entriesAt<T>(run: string, index: ReadonlyMap<string, readonly T[]>): readonly T[] {
-  const found: T[] = [];
+/** Returns the values that have a part in `run`. */
+function valuesIn<V>(run: string, index: Index<V>): readonly V[] {
+  const found: V[] = [];
   for (let i = 0; i + keyLength <= run.length; i++)
-    for (const entry of index.get(run.slice(i, i + keyLength)) ?? []) found.push(entry);
+    for (const { part, value } of index.get(run.slice(i, i + keyLength)) ?? [])
+      if (run.startsWith(part, i)) found.push(value);
   return found;
 }
 

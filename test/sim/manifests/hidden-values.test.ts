@@ -74,6 +74,15 @@ it('knows a random word of any setting, of a command and of a file in a Secret',
   expect(redaction.text('a1B2c3D4e5 f6G7h8J9k0 open-sesame l1M2n3P4q5')).toMatch(/^(redacted-\d+ ?){4}$/);
 });
 
+it('hides a long value, and ignores a binary one', () => {
+  const long = 'a1B2c3D4e5 '.repeat(500).trim();
+  const keystore = {
+    kind: 'Secret',
+    data: { a: Buffer.from('\xff q1W2e3R4t5'.repeat(500), 'latin1').toString('base64') },
+  };
+  expect(knowing(secret({ long }), keystore).text(`${long} q1W2e3R4t5`)).toBe('redacted-1 q1W2e3R4t5');
+});
+
 it('hides each line of wrapped base64', () => {
   const token = 'a1B2c3D4e5f6G7h8J9k0l1M2n3P4q5r6S7t8U9v0w1X2y3Z4a5B6c7D8e9f0G1h2J3k4L5m6N7p8Q9r0';
   const wrapped = base64(`u:${token}`).replace(/.{76}/, '$&\n');
