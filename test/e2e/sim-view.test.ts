@@ -132,6 +132,12 @@ describe('the simulation viewer', { ...requires('chromium'), timeout: testMillis
     expect(await pressures.count()).toBe(0);
   });
 
+  it('states that its runs can differ only if it has placeholders', async () => {
+    const withPassword = `${scenario.replace('viewed', 'hidden')}about: uses db://me:changeme@db\n`;
+    expect(await (await open(view(withPassword, 5))).isVisible('header >> text=can differ')).toBe(true);
+    expect(await (await open(view(scenario, 5))).isVisible('header >> text=can differ')).toBe(false);
+  });
+
   it('navigates through time, and stores the position in its URL', async () => {
     const page = await open(view(scenario, 2), '#t=0&from=0&to=1000');
     expect(await page.textContent('#verdict')).toBe('passed');
