@@ -16,6 +16,7 @@ import { downtimes } from '../trial-steps.ts';
 import { findingId } from './finding.ts';
 import { unreadGaps } from './unread-gaps.ts';
 import { createGap, type Gap, type GapParts } from '../../manifests/gap.ts';
+import { overfilledVolumes, sizeLimitGap } from '../../cluster/load/size-limits.ts';
 
 type Topic =
   | 'everything'
@@ -145,6 +146,12 @@ export function untestedOf(
           'test that in a scenario',
         ),
       ),
+    ...containers.flatMap(({ workload, container, stated }) =>
+      overfilledVolumes(workload.spec, container, stated).map((volume) => {
+        const id = workloadId(workload.manifest.object);
+        return testGap('object', { ...sizeLimitGap(id, volume), id: `untested/${id}/size-limit-${volume}` });
+      }),
+    ),
     ...entries('fault', [
       reach.hasStarted && omitted.length > 0 && `No run had the faults ${omitted.join(', ')}.`,
       losesHosts &&
@@ -157,7 +164,9 @@ export function untestedOf(
       skipped.map(({ fault, reason }) => `Skipped ${fault}: ${reason}.`),
     ),
     ...skippedObjects(notes),
-    ...unreadGaps(manifests, services).map((gap) => testGap('object', gap)),
+    ...unreadGaps(manifests, services, settings.loadBalancerDelay !== undefined).map((gap) =>
+      testGap('object', gap),
+    ),
     ...entries('traffic', reach.traffic),
     ...entries('control-plane', [
       settings.controlPlane === 'lean' &&

@@ -1,4 +1,4 @@
-/** Finds the objects on the path of the tested Services that set fields which no run reads. Each is one gap. */
+/** Finds the objects on the path of the tested Services that set fields which the runs exercise, but do not read. Each is one gap. */
 
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
@@ -12,10 +12,12 @@ import { unreadAnnotations, unreadFields } from '../../scenario/model-gaps/simul
 import { nameIn } from '../change/inventory.ts';
 import { culpritLabel, findingId } from './finding.ts';
 import type { GapParts } from '../../manifests/gap.ts';
+import type { Setting } from '../../scenario/model-gaps/exercised-settings.ts';
 
 export function unreadGaps(
   manifests: readonly Manifest[],
   targets: readonly ServiceTarget[],
+  statesDelay: boolean,
 ): readonly (GapParts & { readonly id: string })[] {
   const targetOf = (namespace: string | undefined, name: string | undefined): ServiceTarget | undefined =>
     targets.find((one) => one.name === name && (one.namespace ?? 'default') === namespace);
@@ -26,9 +28,9 @@ export function unreadGaps(
     kind === 'IngressClass'
       ? classOf(route.object as ApiObject) === metadata.name
       : listOf(specOf(route)['parentRefs']).some((parent) => mapOf(parent)['name'] === metadata.name);
-  const unreadOf = (manifest: Manifest): readonly string[] => {
+  const unreadOf = (manifest: Manifest): readonly Setting[] => {
     const { object } = manifest;
-    const all = (): readonly string[] => [...unreadFields(object), ...unreadAnnotations(object)];
+    const all = (): readonly Setting[] => [...unreadFields(object), ...unreadAnnotations(object)];
     if (object.kind === 'Ingress' || routeKinds.includes(object.kind))
       return routes.includes(manifest) ? all() : [];
     if (object.kind === 'IngressClass' || object.kind === 'Gateway')
@@ -38,15 +40,24 @@ export function unreadGaps(
     if (target === undefined) return [];
     return isOutside(target) ? all() : unreadFields(object);
   };
+  // The faults change the endpoints of every Service, and the clients send single requests that take no time.
+  const run = {
+    hasLoad: false,
+    hasFailures: true,
+    isDisturbed: true,
+    statesDelay,
+    slowestMillis: 1,
+    changedServices: new Set(targets.map(({ name }) => name)),
+  };
   return manifests.flatMap((manifest) => {
-    const fields = unreadOf(manifest);
+    const fields = unreadOf(manifest).flatMap((one) => (one.remedyAfter(run) === undefined ? [] : one.name));
     if (fields.length === 0) return [];
     const { kind, metadata } = manifest.translatedFrom ?? manifest.object;
     const name = nameIn(namespaceOf(manifest), kind, metadata.name ?? '');
     return {
       id: findingId('untested', name),
       subject: `${culpritLabel(name)} sets ${fields.join(', ')}, which no run simulates`,
-      remedy: 'state the effect with --behaviours, or test it in a scenario with --real',
+      remedy: 'state a delay with --load-balancer-delay, or test the effect in a scenario with --real',
       isMinor: true,
     };
   });

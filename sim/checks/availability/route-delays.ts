@@ -13,6 +13,7 @@ import { backendsOf } from './ingress-backends.ts';
 import { isService, type ServiceTarget } from './service-workload.ts';
 
 type Delays = Pick<ServiceTarget, 'delay' | 'registration'>;
+type ResolvedTarget = ServiceTarget & { readonly hasDefaultDelay?: true };
 
 /** Returns the route by which users reach a Service. */
 export function usualRouteOf(service: NewObject<Service>, manifests: readonly Manifest[]): Route {
@@ -40,13 +41,20 @@ export function delaysOf(service: NewObject<Service>, via: Route, manifests: rea
 }
 
 /** Fills in the delays of a client that states no `delay`. With one, `registration` defaults to that. */
-export function withDefaultDelays(target: ServiceTarget, manifests: readonly Manifest[]): ServiceTarget {
+export function withDefaultDelays(target: ServiceTarget, manifests: readonly Manifest[]): ResolvedTarget {
   const { name, namespace = 'default', via = 'proxy' } = target;
   const service = manifests.find(
     (one) => isService(one.object) && one.object.metadata.name === name && namespaceOf(one) === namespace,
   )?.object;
   if (target.delay !== undefined || service === undefined || !isService(service)) return target;
-  return { ...delaysOf(service, via, manifests), ...target };
+  return { ...delaysOf(service, via, manifests), ...target, hasDefaultDelay: true };
+}
+
+/** Reports whether the scenario states how late the route of a client learns of changed endpoints. */
+export function statesDelay(target: ResolvedTarget): boolean {
+  return (
+    (target.delay !== undefined && target.hasDefaultDelay !== true) || target['health-check'] !== undefined
+  );
 }
 
 function entranceOf({ metadata }: NewObject<Service>, manifests: readonly Manifest[]) {

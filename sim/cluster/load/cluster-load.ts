@@ -21,6 +21,7 @@ import { Holdings } from './holdings.ts';
 import { NodeCpus } from './node-cpus.ts';
 import { Processor } from './processor.ts';
 import { sampleMillis, UsageLog } from './usage-log.ts';
+import { overfilledVolumes, sizeLimitGap } from './size-limits.ts';
 
 /** A container whose threads run for less of their time than this would respond noticeably late. */
 const speedMin = 0.9;
@@ -54,6 +55,8 @@ export class ClusterLoad {
     // Memory that does not grow needs samples only for the report of a written scenario.
     const grows = typeof memory === 'object' && memory.some((step) => 'per-second' in step);
     if ((cpu ?? uses ?? serve) === undefined && !grows && !(isWritten && memory !== undefined)) return;
+    for (const volume of overfilledVolumes(pod.spec, running.container, behaviour))
+      state.gaps.add(sizeLimitGap(objectLabel(workloadOf(pod, state)), volume));
     if (this.#nodes.size === 0) this.#scheduleSample();
     const cgroups = this.#nodes.get(facts.node)?.cgroups ?? new NodeCpus(new Processor(this.#agenda, cpus));
     this.#nodes.set(facts.node, { cgroups, memoryBytes });

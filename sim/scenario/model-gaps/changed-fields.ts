@@ -64,6 +64,11 @@ function withDefaults(manifest: Manifest): Manifest {
   return { ...manifest, object: manifest.resource.strategy.applyDefaults(manifest.object as ApiObject) };
 }
 
+/** A pod has defaults that its template lacks. */
+function specOf({ spec }: PodLike): unknown {
+  return { enableServiceLinks: true, ...spec };
+}
+
 function objectFields(previous: Manifest, manifest: Manifest): readonly string[] {
   const [old, next] = [mapOf(withDefaults(previous).object), mapOf(withDefaults(manifest).object)];
   const { kind } = manifest.object;
@@ -141,7 +146,7 @@ function podFields(base: Manifest, manifest: Manifest, earlier: readonly Manifes
   const hadAccount = (old.spec.serviceAccountName ?? 'default') !== 'default';
   return [
     ...metadataFields(podTemplateOf(base), podTemplateOf(manifest)),
-    ...unlistedChanges('PodSpec', old.spec, pod.spec).filter((field) =>
+    ...unlistedChanges('PodSpec', specOf(old), specOf(pod)).filter((field) =>
       field.startsWith('serviceAccount')
         ? field === 'serviceAccountName' && hadAccount
         : field !== 'dnsPolicy' || !looksUpNames,

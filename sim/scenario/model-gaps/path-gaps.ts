@@ -1,6 +1,6 @@
 /**
- * Adds a gap for each field that simulated-fields.ts does not cover, and that is set on the path of a client's requests or
- * of a scaling decision.
+ * Adds a gap for each field that simulated-fields.ts does not cover, that is set on the path of a client's requests or of
+ * a scaling decision, and that the run exercises or changes.
  *
  * Invariant: every version of an object counts, whether the scenario starts with it, or a step or a program writes it.
  */
@@ -19,13 +19,15 @@ import type { Checker, FactType, Observation } from '../../cluster/observations.
 import { callKey } from '../../cluster/traffic/dependencies.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { fieldAt } from '../../manifests/fields.ts';
+import { generalRemedy, type Exercise, type Setting } from './exercised-settings.ts';
 import {
   changedAnnotations,
   changedAssumptions,
   unreadAnnotations,
   unreadFields,
 } from './simulated-fields.ts';
-import { createGap, GapSet, type Gap } from '../../manifests/gap.ts';
+import type { GapParts } from '../../manifests/gap.ts';
+import { statesDelay } from '../../checks/availability/route-delays.ts';
 
 /** The kinds that are on a path through the Service or the pods to which they refer. The others are hops of a client. */
 const referringKinds = new Set([
@@ -36,16 +38,28 @@ const referringKinds = new Set([
   'PodDisruptionBudget',
 ]);
 
+/** A version of an object with settings that are not simulated. */
+interface Candidate {
+  readonly object: ApiObject;
+  readonly unread: readonly Setting[];
+  /** The names of the settings that have changed since the first response. */
+  readonly changed: readonly string[];
+  /** The client whose hop it is. Without one, the object is on a path only if it refers to a part of that. */
+  readonly target?: ServiceTarget;
+}
+
 export class PathGaps implements Checker {
   readonly name = 'path-gaps';
-  readonly factTypes: readonly FactType[] = ['object-changed'];
-  /** The gaps of the objects that may be on a path, by their text, with the version that has each. */
-  readonly #possible = new Map<string, readonly [Gap, ApiObject]>();
-  readonly #certain = new GapSet();
+  readonly factTypes: readonly FactType[] = ['object-changed', 'services-measured'];
+  /** By a key that is the same for the versions with the same settings. */
+  readonly #candidates = new Map<string, Candidate>();
+  /** The Services whose endpoints have changed since the first response, by `serviceKey`. */
+  readonly #changedServices = new Set<string>();
   /** The hops of each client at its first response. */
   readonly #firstHops = new Map<ServiceTarget, readonly ApiObject[]>();
   /** A version of each hop that a client has used, by `objectLabel`. */
   readonly #used = new Map<string, ApiObject>();
+  #hasFailures = false;
   readonly #haveResponded: () => boolean;
 
   /** Until `haveResponded`, the objects are still being deployed. */
@@ -54,13 +68,23 @@ export class PathGaps implements Checker {
   }
 
   observe(observation: Observation): undefined {
+    if (observation.type === 'services-measured')
+      this.#hasFailures =
+        observation.services?.some((one) => one.status === 'measured' && one.failures > 0) === true;
     if (observation.type !== 'object-changed' || !referringKinds.has(observation.object.kind ?? '')) return;
     const { object, previous } = observation;
+    const hasResponded = this.#haveResponded();
+    if (object.kind === 'EndpointSlice' && hasResponded) this.#changedServices.add(serviceKeyOf(object));
     // changed-fields.ts reports the changes of a Service, because any client can depend on its address.
-    const changed =
-      object.kind !== 'Service' && this.#haveResponded() ? changedAssumptions(previous, object) : [];
-    for (const gap of gapsOf(object, unreadFields(object), changed))
-      this.#possible.set(gap.text, [gap, object]);
+    const changed = object.kind !== 'Service' && hasResponded ? changedAssumptions(previous, object) : [];
+    this.#add({ object, unread: unreadFields(object), changed });
+  }
+
+  #add(candidate: Candidate): void {
+    const { object, unread, changed, target } = candidate;
+    if (unread.length + changed.length === 0) return;
+    const key = [objectLabel(object), target, changed, object.metadata.annotations, fieldAt(object, 'spec')];
+    this.#candidates.set(JSON.stringify(key), candidate);
   }
 
   readonly visit: PathObserver = (target, hops, hasAnswered) => {
@@ -76,23 +100,22 @@ export class PathGaps implements Checker {
       if (!isOutside(target)) continue;
       const same = first.find((one) => objectLabel(one) === label);
       // Another class stands for another controller, which the client may not reach.
-      const before =
-        same ?? (hop.kind === 'IngressClass' ? first.find(({ kind }) => kind === hop.kind) : undefined);
+      const similar = same ?? first.find(({ kind }) => kind === hop.kind);
+      const before = hop.kind === 'IngressClass' ? similar : same;
       const isHop = !referringKinds.has(hop.kind ?? '');
       const unread = [...(isHop ? unreadFields(hop) : []), ...unreadAnnotations(hop)];
       const changed = [
         ...(isHop && before !== undefined ? changedAssumptions(before, hop) : []),
-        ...(same === undefined ? [] : changedAnnotations(same, hop)),
+        ...changedAnnotations(similar, hop),
       ];
-      for (const gap of gapsOf(hop, unread, changed)) this.#certain.add(gap);
+      this.#add({ object: hop, unread, changed, target });
     }
   }
 
   /** Must be called at the end of the run. `containers` show which Services the clients' requests depend on. */
   report(state: ClusterState, containers: readonly RunningContainer[]): void {
     for (const [target, hops] of this.#firstHops) this.#check(target, hops);
-    for (const gap of this.#certain) state.gaps.add(gap);
-    if (this.#possible.size === 0) return;
+    if (this.#candidates.size === 0) return;
     const used = [...this.#used.values()];
     const reached = withDependencies(
       used.filter((one): one is Service => isKind(one, services)),
@@ -102,28 +125,49 @@ export class PathGaps implements Checker {
     const workloads = [...listWorkloads(state), ...state.list(pods)].filter(
       (one) => this.#used.has(objectLabel(one)) || reached.some((service) => selects(service, podOf(one))),
     );
-    for (const [gap, object] of this.#possible.values()) {
+    const hasFailures = this.#hasFailures;
+    const run = {
+      hasLoad: [...this.#firstHops.keys()].some(({ rate }) => rate !== undefined),
+      hasFailures,
+      isDisturbed: hasFailures || reached.some((service) => this.#changedServices.has(serviceKey(service))),
+      slowestMillis: state.slowestResponseMillis,
+      changedServices: new Set([...this.#changedServices].map((key) => key.slice(key.indexOf('/') + 1))),
+    };
+    for (const candidate of this.#candidates.values()) {
+      const { object, target } = candidate;
       // Without clients, the scenario's assertions can depend on any number of replicas.
       const isAsserted = this.#firstHops.size === 0 && object.kind === 'HorizontalPodAutoscaler';
-      if (isAsserted || refersTo(object, reached, workloads)) state.gaps.add(gap);
+      if (target === undefined && !isAsserted && !refersTo(object, reached, workloads)) continue;
+      for (const gap of gapsOf(candidate, {
+        ...run,
+        statesDelay: target !== undefined && statesDelay(target),
+      }))
+        state.gaps.add(gap);
     }
   }
 }
 
-function gapsOf(object: ApiObject, unread: readonly string[], changed: readonly string[]): readonly Gap[] {
+function gapsOf({ object, unread, changed }: Candidate, run: Exercise): readonly GapParts[] {
   const { generateName, name } = object.metadata;
   const stable = {
     ...object,
     metadata: { ...object.metadata, name: generateName === undefined ? name! : `${generateName}*` },
   };
-  return [...unread.map((field) => `sets ${field}`), ...changed.map((field) => `changed ${field}`)].map(
-    (what) =>
-      createGap({
-        id: `${objectLabel(stable)} ${what}, which is not simulated`,
-        subject: `${objectLabel(object)} ${what}, which is not simulated`,
-        remedy: 'state its effect in `behaviours` and accept this gap, or run with `--real`',
-      }),
+  const gapOf = (what: string, remedy: string): GapParts => ({
+    id: `${objectLabel(stable)} ${what}, which is not simulated`,
+    subject: `${objectLabel(object)} ${what}, which is not simulated`,
+    remedy,
+  });
+  const exercised = new Map(
+    unread.flatMap((one) => {
+      const remedy = one.remedyAfter(run);
+      return remedy === undefined ? [] : [[one.name, remedy] as const];
+    }),
   );
+  return [
+    ...[...exercised].map(([name, remedy]) => gapOf(`sets ${name}`, remedy)),
+    ...changed.filter((name) => !exercised.has(name)).map((name) => gapOf(`changed ${name}`, generalRemedy)),
+  ];
 }
 
 /** Adds the Services that the pods of `first` call, at any depth. */
@@ -143,16 +187,18 @@ function withDependencies(
 }
 
 function refersTo(object: ApiObject, reached: readonly Service[], workloads: readonly ApiObject[]): boolean {
-  const { namespace, name, labels } = object.metadata;
-  if (object.kind === 'Service' || object.kind === 'EndpointSlice') {
-    const key = `${namespace}/${object.kind === 'Service' ? name : labels?.['kubernetes.io/service-name']}`;
-    return reached.some((service) => serviceKey(service) === key);
-  }
+  const { namespace } = object.metadata;
+  if (object.kind === 'Service' || object.kind === 'EndpointSlice')
+    return reached.some((service) => serviceKey(service) === serviceKeyOf(object));
   const near = workloads.filter(({ metadata }) => metadata.namespace === namespace);
   if (object.kind === 'HorizontalPodAutoscaler')
     return near.some(({ metadata }) => metadata.name === fieldAt(object, 'spec', 'scaleTargetRef', 'name'));
   const selector = fieldAt(object, 'spec', 'podSelector') ?? fieldAt(object, 'spec', 'selector') ?? {};
   return near.some((one) => matchesLabelSelector(selector as LabelSelector, podOf(one).metadata.labels));
+}
+
+function serviceKeyOf({ kind, metadata: { namespace, name, labels } }: ApiObject): string {
+  return `${namespace}/${kind === 'Service' ? name : labels?.['kubernetes.io/service-name']}`;
 }
 
 function podOf(workload: ApiObject): ReturnType<typeof templateOf> {

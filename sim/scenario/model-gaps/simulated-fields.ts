@@ -2,10 +2,12 @@
  * Lists the kinds and fields that a simulated part reads, or that cannot affect a run.
  *
  * Invariant: whatever is not listed is not simulated, so a new kind or field of the API is a gap until it is added here.
+ * A field on a request's path is called simulated only if test/sim/scenario/field-pairs.ts shows that it changes a result.
  */
 
 import { equalJson, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { annotationSetting, fieldSetting, type Setting } from './exercised-settings.ts';
 
 const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
@@ -60,7 +62,7 @@ const route = (spec: string, rule: string): KindFields => ({
   'spec.rules': { simulated: `backendRefs ${rule}`, irrelevant: 'name' },
   'spec.rules.backendRefs': { simulated: 'group= kind=Service name namespace port weight' },
 });
-const valueMatch = { simulated: 'name type value' };
+const valueMatch = { simulated: 'name type=Exact value', assumed: 'type' };
 const policyPorts = { simulated: 'protocol port endPort' };
 const policyPeer = { simulated: 'podSelector namespaceSelector ipBlock' };
 const metricTarget = { simulated: 'type value averageValue averageUtilization' };
@@ -69,30 +71,26 @@ const scalingRules = (path: string): KindFields => ({
   [`${path}.policies`]: { simulated: 'type value periodSeconds' },
 });
 
-/** The kinds on the path of a request or of a scaling decision. Any other field that is set there is a gap. */
+/** The kinds on the path of a request or of a scaling decision. Any other field is a gap if a run exercises it. */
 export const pathFields: Readonly<Record<string, KindFields>> = {
   Service: {
     ...root,
     spec: {
-      simulated: `type selector ports clusterIP clusterIPs externalName publishNotReadyAddresses sessionAffinity=None
-        internalTrafficPolicy externalTrafficPolicy trafficDistribution healthCheckNodePort`,
-      irrelevant: 'sessionAffinityConfig',
-      assumed: `externalIPs ipFamilies ipFamilyPolicy
+      simulated: `type selector ports clusterIP externalName publishNotReadyAddresses sessionAffinity=None
+        internalTrafficPolicy externalTrafficPolicy trafficDistribution`,
+      irrelevant: 'sessionAffinityConfig clusterIPs',
+      assumed: `externalIPs ipFamilies ipFamilyPolicy healthCheckNodePort
         loadBalancerIP loadBalancerClass loadBalancerSourceRanges allocateLoadBalancerNodePorts`,
     },
     'spec.ports': { simulated: 'name protocol port targetPort', assumed: 'appProtocol nodePort' },
   },
   EndpointSlice: {
-    '': { simulated: 'addressType=IPv4|IPv6 endpoints ports', irrelevant: 'apiVersion kind metadata' },
+    '': { simulated: 'endpoints ports', irrelevant: 'apiVersion kind metadata addressType=IPv4|IPv6' },
     endpoints: {
-      simulated: 'addresses conditions targetRef nodeName hints',
-      irrelevant: 'hostname zone deprecatedTopology',
+      simulated: 'addresses conditions nodeName hints',
+      irrelevant: 'hostname zone targetRef deprecatedTopology',
     },
     'endpoints.conditions': { simulated: 'ready serving terminating' },
-    'endpoints.targetRef': {
-      simulated: 'uid',
-      irrelevant: 'apiVersion kind namespace name resourceVersion fieldPath',
-    },
     'endpoints.hints': { simulated: 'forZones forNodes' },
     'endpoints.hints.forZones': { simulated: 'name' },
     'endpoints.hints.forNodes': { simulated: 'name' },
@@ -121,7 +119,7 @@ export const pathFields: Readonly<Record<string, KindFields>> = {
     },
     'spec.listeners': { simulated: 'name hostname port allowedRoutes tls', assumed: 'protocol' },
     'spec.listeners.allowedRoutes': { simulated: 'kinds namespaces' },
-    'spec.listeners.allowedRoutes.kinds': { simulated: 'kind', irrelevant: 'group' },
+    'spec.listeners.allowedRoutes.kinds': { simulated: 'group kind' },
     'spec.listeners.allowedRoutes.namespaces': { simulated: 'from selector' },
     'spec.listeners.tls': { simulated: 'certificateRefs mode=Terminate', assumed: 'mode' },
     'spec.listeners.tls.certificateRefs': { simulated: 'group= kind=Secret name', assumed: 'namespace' },
@@ -184,16 +182,16 @@ const toolAnnotation =
 /** The annotations for which no program outside the simulation changes how a pod runs. */
 export const inertAnnotation = new RegExp(`^[^./]*(?:/|$)|\\bexample\\.com/|${toolAnnotation.source}`);
 
-/** The annotations of a hop, in the classes of `pathFields`. Any other is taken to configure a controller or load balancer. */
-const hopAnnotations = {
-  simulated: /^(?:kubernetes\.io\/ingress\.class|.*\/is-default-class|service\.kubernetes\.io\/topology-.*)$/,
-  irrelevant: new RegExp(
-    `${toolAnnotation.source}|^app\\.kubernetes\\.io/|(?:^|/)(?:owner|team|contact|description|change-cause|version|revision)$`,
-  ),
-  // These select the delays of a route at the start, or request a certificate or a DNS record.
-  assumed:
-    /^[^./]*(?:\/|$)|target-type$|load-balancer-type$|^cloud\.google\.com\/neg|cert-manager|tls-acme|external-dns/,
-};
+/** The annotations of a hop that are simulated or irrelevant. Any other is taken to configure a controller or load balancer. */
+const coveredAnnotation = new RegExp(
+  [
+    /^(?:kubernetes\.io\/ingress\.class|.*\/is-default-class|service\.kubernetes\.io\/topology-.*)$/,
+    toolAnnotation,
+    /^app\.kubernetes\.io\/|(?:^|\/)(?:owner|team|contact|description|change-cause|version|revision)$/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+);
 
 type PathObject = Pick<NewObject<ApiObject>, 'metadata'> & {
   readonly kind?: string;
@@ -201,28 +199,37 @@ type PathObject = Pick<NewObject<ApiObject>, 'metadata'> & {
 };
 type FieldClass = keyof Classes | 'unread';
 
-/** Returns the paths of the fields that an object sets, and that `pathFields` does not cover. */
-export function unreadFields(object: PathObject): readonly string[] {
-  return Object.keys(valuesOf(object, 'unread'));
+/** Returns the fields that an object sets, and that `pathFields` does not cover. */
+export function unreadFields(object: PathObject): readonly Setting[] {
+  return Object.entries(valuesOf(object, ['unread'])).map(([path, texts]) =>
+    fieldSetting(
+      path,
+      texts.map((text): unknown => JSON.parse(text)),
+    ),
+  );
 }
 
-/** Returns the paths of the `assumed` fields that differ between two versions. */
+/** Returns the paths of the fields that are not simulated, and that differ between two versions. */
 export function changedAssumptions(before: PathObject | undefined, after: PathObject): readonly string[] {
-  return changedKeys(before && valuesOf(before, 'assumed'), valuesOf(after, 'assumed'));
+  const classes = ['assumed', 'unread'] as const;
+  return changedKeys(before && valuesOf(before, classes), valuesOf(after, classes));
 }
 
 /** Annotations matter only to the controller or load balancer of a client outside the cluster. */
-export function unreadAnnotations(object: PathObject): readonly string[] {
-  return Object.keys((pathFieldsOf(object) && object.metadata.annotations) ?? {})
-    .filter((key) => annotationClassOf(key) === 'unread')
-    .map((key) => `the annotation ${key}`);
+export function unreadAnnotations(object: PathObject): readonly Setting[] {
+  return Object.entries(annotationsOf(object)).map(([key, value]) => annotationSetting(key, String(value)));
 }
 
-/** Returns the `assumed` annotations that differ between two versions. */
-export function changedAnnotations(before: PathObject, after: PathObject): readonly string[] {
-  return changedKeys(before.metadata.annotations, after.metadata.annotations)
-    .filter((key) => pathFieldsOf(after) !== undefined && annotationClassOf(key) === 'assumed')
-    .map((key) => `the annotation ${key}`);
+/** Returns the annotations that are not simulated, and that differ between two versions. */
+export function changedAnnotations(before: PathObject | undefined, after: PathObject): readonly string[] {
+  return changedKeys(before && annotationsOf(before), annotationsOf(after)).map(
+    (key) => `the annotation ${key}`,
+  );
+}
+
+function annotationsOf(object: PathObject): JsonMap {
+  const all = Object.entries((pathFieldsOf(object) && object.metadata.annotations) ?? {});
+  return Object.fromEntries(all.filter(([key]) => !coveredAnnotation.test(key)));
 }
 
 /** A custom resource can have the same kind, such as Service or NetworkPolicy, in another API group. */
@@ -230,12 +237,11 @@ function pathFieldsOf({ apiVersion = '', kind = '' }: PathObject): KindFields | 
   return /^(?:v1$|autoscaling\/|policy\/|[\w.]+\.k8s\.io\/)/.test(apiVersion) ? pathFields[kind] : undefined;
 }
 
-function annotationClassOf(key: string): FieldClass {
-  return fieldClasses.find((name) => hopAnnotations[name].test(key)) ?? 'unread';
-}
-
-/** Returns the distinct values of an object's fields in one class, as sorted JSON texts by their path. */
-function valuesOf(object: PathObject, wanted: FieldClass): Readonly<Record<string, readonly string[]>> {
+/** Returns the distinct values of an object's fields in some classes, as sorted JSON texts by their path. */
+function valuesOf(
+  object: PathObject,
+  wanted: readonly FieldClass[],
+): Readonly<Record<string, readonly string[]>> {
   const found: Record<string, readonly string[]> = {};
   const fields = pathFieldsOf(object);
   const visit = (struct: unknown, path: string): void => {
@@ -244,7 +250,7 @@ function valuesOf(object: PathObject, wanted: FieldClass): Readonly<Record<strin
     for (const field of changedKeys({}, struct)) {
       const [value, child] = [mapOf(struct)[field], path === '' ? field : `${path}.${field}`];
       const own = classOf(classes, field, value);
-      if (own === wanted)
+      if (wanted.includes(own))
         found[child] = [...new Set([...(found[child] ?? []), JSON.stringify(value)])].toSorted();
       if (own === 'simulated') for (const item of Array.isArray(value) ? value : [value]) visit(item, child);
     }

@@ -170,7 +170,12 @@ it('classifies every field of the kinds on the path of a request', () => {
 });
 
 it('gives sim test one gap for each object with unread fields on the path of a client', () => {
-  const annotations = { 'edge.test/limit': '1', 'edge.test/deny': 'all', 'helm.sh/hook-weight': '1' };
+  const annotations = {
+    'edge.test/canary': 'true',
+    'edge.test/body-size': '1m',
+    'edge.test/check-interval': '9',
+    'helm.sh/hook-weight': '1',
+  };
   const ingress = (name) => ({
     ...object('networking.k8s.io/v1', 'Ingress', name, {
       spec: { defaultBackend: { service: { name, port: { number: 80 } } } },
@@ -183,10 +188,10 @@ it('gives sim test one gap for each object with unread fields on the path of a c
     object: { ...one, metadata: { ...one.metadata, namespace: 'default' } },
     resource: { namespaced: true },
   }));
-  expect(unreadGaps(manifests, [{ name: 'web', via: 'ingress' }, { name: 'db' }])).toMatchObject([
+  expect(unreadGaps(manifests, [{ name: 'web', via: 'ingress' }, { name: 'db' }], false)).toMatchObject([
     {
       id: 'untested/Ingress/default/web',
-      subject: expect.stringMatching(/edge.test\/limit.*edge.test\/deny, which/),
+      subject: expect.stringMatching(/edge.test\/canary, the annotation edge.test\/check-interval, which/),
     },
   ]);
 });

@@ -352,7 +352,7 @@ describe('a route of the Gateway API', () => {
     const { untested } = await runStep(objects, {
       apply: route([other, { ...plain, retry: { attempts: 1 } }]),
     });
-    expect(untested).toEqual([expect.stringContaining('HTTPRoute default/web sets spec.rules.retry')]);
+    expect(untested).toEqual([expect.stringContaining('HTTPRoute default/web changed spec.rules.retry')]);
   });
 });
 
@@ -378,17 +378,21 @@ describe('the path of a client', () => {
       service(name, { sessionAffinity: 'ClientIP' }),
       autoscaler(name),
     ];
-    const annotations = { 'edge.test/limit': '1', 'meta.helm.sh/release-name': 'a' };
+    const annotations = {
+      'edge.test/canary': 'true',
+      'edge.test/body-size': '1m',
+      'meta.helm.sh/release-name': 'a',
+    };
     const objects = [...web, annotated(ingress('web'), annotations), ...sticky('db'), ...sticky('other')];
     const from = [{ ipBlock: { cidr: '192.0.2.0/24' } }];
     const apply = object('networking.k8s.io/v1', 'NetworkPolicy', 'p', {
       spec: { podSelector: { matchLabels: { app: 'web' } }, ingress: [{ from }] },
     });
-    const behaviours = [{ image: 'web', 'depends-on': [{ service: 'db' }] }];
-    const { untested } = await runStep(objects, { apply }, {}, { behaviours });
+    const behaviours = [{ image: 'web', serve: { cpu: '1ms' }, 'depends-on': [{ service: 'db' }] }];
+    const { untested } = await runStep(objects, { apply }, { rate: 5 }, { behaviours });
     expect(untested.map((gap) => gap.split(',')[0]).toSorted()).toEqual([
       'HorizontalPodAutoscaler default/db sets spec.metrics.pods',
-      'Ingress default/web sets the annotation edge.test/limit',
+      'Ingress default/web sets the annotation edge.test/canary',
       'NetworkPolicy default/p changed spec.ingress.from.ipBlock.cidr',
       'Service default/db sets spec.sessionAffinity',
     ]);
