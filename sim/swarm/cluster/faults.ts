@@ -113,7 +113,7 @@ export const agentFaults: Readonly<Record<string, ClusterFault>> = {
     const { random, name, pods } = context;
     const atMillis = soonMillis(random);
     return [
-      [atMillis, { [random.pick(['kill', 'kill', 'crash'])]: pickAgents(context), as: name }],
+      [atMillis, { [random.pick(['kill', 'kill', 'crash'])]: { host: pickAgents(context) }, as: name }],
       ...(pods !== undefined && random.chance(0.4)
         ? [[atMillis + 10, { 'kill-containers': pods }] as const]
         : []),
@@ -138,8 +138,9 @@ export const agentFaults: Readonly<Record<string, ClusterFault>> = {
       ['kill', 'restart'],
       ['cut', 'heal'],
     ] as const);
+    const host = pods ?? random.pick(shape.agents);
     return [
-      [0, { [start]: pods ?? random.pick(shape.agents), as: name }],
+      [0, { [start]: start === 'kill' ? { host } : host, as: name }],
       [10, { delete: { ...(pods ?? { pods: {} }), count: 2, 'grace-period': '0s' } }],
       [random.between(200, 2000), { [recovery]: name }],
     ];
