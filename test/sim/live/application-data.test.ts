@@ -124,7 +124,8 @@ describe('commands in pods', { ...requires('test-hosts'), timeout: 240_000 }, ()
     expect(violations).toMatchObject([
       {
         checker: 'exec',
-        message: expect.stringMatching(/`sh -c echo .*` in default\/db exited with 3: no redacted-1$/),
+        // The cluster's own Secrets have the lower numbers.
+        message: expect.stringMatching(/`sh -c echo .*` in default\/db exited with 3: no redacted-7$/),
       },
     ]);
   });
