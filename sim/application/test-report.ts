@@ -1,4 +1,4 @@
-import { neverAnsweredName } from '../checks/availability/service-bounds.ts';
+import { neverAnsweredName } from '../checks/metrics/check-bounds.ts';
 import type { ApplicationReport, Cause, DamageReason, Diagnosis } from '../cluster/service-report.ts';
 import { targetLabel } from '../checks/availability/service-workload.ts';
 import { workloadId } from '../cluster/containers/behaviour.ts';

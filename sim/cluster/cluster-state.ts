@@ -7,6 +7,7 @@ import type { ClusterModel } from './cluster-model.ts';
 import { ContactLog } from './contacts.ts';
 import { Exemptions } from './exemptions.ts';
 import { FailedWrites } from './failed-writes.ts';
+import { InjectedFaults } from './injected-faults.ts';
 import { ObjectHistory, type Track } from './object-history.ts';
 import { PodNetworkFaults } from './chaos/pod-network-faults.ts';
 import type { LoadTally } from './load/load-tally.ts';
@@ -74,6 +75,7 @@ export class ClusterState {
   /** The longest round trip of an application's request that reached a working container. */
   slowestResponseMillis = 0;
   /** What the scenario asks for that a model could not simulate. Each gap makes the run incomplete. */
+  readonly injected = new InjectedFaults();
   readonly gaps = new GapSet();
   /** By `namespace/resource`, when a write of an object last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();

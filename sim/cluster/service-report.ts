@@ -90,6 +90,10 @@ export type Outage = Diagnosis & {
   readonly startMillis: number;
   readonly endMillis: number;
   readonly failures: number;
+  /** The failures that no fault explains. */
+  readonly lost: number;
+  /** Set if the outage is that of the callers on this node, while those on others got responses. */
+  readonly node?: string;
   /** Set if the run ended before the Service answered again. */
   readonly ongoing?: true;
   /** For the reason `dependency`, the first period in which the Service would have been down without it too. */
@@ -108,6 +112,8 @@ export interface Measurement {
   readonly firstAnswerMillis: number;
   readonly requests: number;
   readonly failures: number;
+  /** The failures that no injected fault and no stated behaviour explains (lost-requests.ts). */
+  readonly lost: number;
   /** The share of requests that succeeded, from 0 to 1. */
   readonly availability: number;
   /** The length of the longest full outage. */

@@ -2,13 +2,12 @@ import { quote } from '../../src/base/shell.ts';
 import { serviceLines } from '../checks/availability/service-text.ts';
 import { dataLines } from '../checks/data/data-report.ts';
 import { faultLine } from '../checks/evidence/fault-verdict.ts';
-import { effectLines, labelled, verdictText, violationLines } from '../runner/report-text.ts';
-import { metricLines } from '../scenario/metrics/metric-text.ts';
+import { effectLines, labelled, measuredLines, verdictText, violationLines } from '../runner/report-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RealReport } from './real-report.ts';
 
 /** Formats the report of a run on real processes. */
-export function renderReal(scenario: Scenario, report: RealReport, title?: string): string {
+export function renderReal(scenario: Scenario, report: RealReport, title?: string, details = false): string {
   const { skippedCheckers, notes, folder, kept, faults, events, simulatedMillis, realMillis } = report;
   const checked = scenario.expect.always.filter((name) => !skippedCheckers.includes(name));
   const isStore = scenario.cluster.agents === undefined;
@@ -47,8 +46,8 @@ export function renderReal(scenario: Scenario, report: RealReport, title?: strin
   return [
     `${title ?? verdictText(report)}  ${scenario.name} on ${isStore ? 'real processes' : 'a local cluster'}, seed ${report.seed}`,
     ...effectLines(report),
+    ...measuredLines(report, details),
     ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
-    ...labelled('metrics', metricLines(report.metrics)),
     ...serviceLines(report.services),
     ...labelled('hit', (report.evidence ?? []).map(faultLine)),
     ...labelled('writes', (report.data ?? []).flatMap(dataLines)),

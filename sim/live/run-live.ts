@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { nodeCommand } from '../../src/platform/os/process/signals.ts';
 import type { TargetHost } from '../engine/fault-target.ts';
 import { outsideHost } from '../checks/availability/service-workload.ts';
-import { boundCheckers } from '../checks/checkers/bounds.ts';
 import { countFaults } from '../checks/evidence/fault-counts.ts';
 import { withEvidence } from '../checks/evidence/fault-verdict.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
-import { ClientMeter } from '../scenario/metrics/client-meter.ts';
-import { serviceMetrics } from '../scenario/metrics/service-metrics.ts';
+import { checkBounds } from '../checks/metrics/check-bounds.ts';
+import { endedEarlyText, RunMeters } from '../checks/metrics/run-meters.ts';
 import { checkersForRealRun } from '../checks/checkers/offline/supported-checkers.ts';
 import { must } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
@@ -53,7 +52,7 @@ import { timingOf } from '../../src/cluster/timing.ts';
 import type { ItemEffect } from '../scenario/effects.ts';
 import { createGap, type Gap } from '../manifests/gap.ts';
 import { detectionMillisOf, quietMillis } from '../scenario/reaction.ts';
-import { StoreResponseCount, writtenEffects } from '../scenario/written-effects.ts';
+import { writtenEffects, type FinishedRun } from '../scenario/written-effects.ts';
 import { withCheckerRequirement } from '../checks/rules/checker-table.ts';
 
 export interface RealOptions {
@@ -128,6 +127,7 @@ class LiveRun {
   readonly #notices: string[] = [];
   readonly #steps = new Map<string, number>();
   readonly #elected = new Set<string>();
+  #leader: { readonly member: RealMember; readonly term: number } | undefined;
   /** The revision that each member last reported. */
   readonly #revisions = new Map<RealMember, number>();
   readonly #offlineChecker = new OfflineChecker(() => this.#cluster?.now ?? 0);
@@ -138,7 +138,6 @@ class LiveRun {
   #endEarly: () => void = () => {};
   #cluster: LiveCluster | undefined;
   #timeline: Timeline<TargetHost> | undefined;
-  readonly #responses = new StoreResponseCount();
   readonly #gaps: Gap[] = [];
   #services: LiveServices | undefined;
   #measured: { readonly services?: readonly ServiceReport[] } = {};
@@ -149,6 +148,7 @@ class LiveRun {
   #record: RunRecord | undefined;
   readonly #stopping = new AbortController();
   #settleMillis: number | undefined;
+  #timelineEndMillis = Infinity;
   #hasConcluded = false;
   #over = false;
 
@@ -275,10 +275,18 @@ class LiveRun {
     const { expect, workload, name, notices } = this.#scenario;
     const { bus, expectations } = this.#live;
     const { checkers, skippedCheckers } = checkersForRealRun(expect.always);
-    const replayed = [...checkers, ...boundCheckers(expect.bounds, workload.service)];
-    const meter = new ClientMeter();
-    this.#check([...replayed, this.#responses, meter, ...(this.#record ? [this.#record.storeObserver] : [])]);
-    const all = [...replayed, ...expectations.checkers];
+    const meters = new RunMeters();
+    this.#check([...checkers, ...meters.observers, ...(this.#record ? [this.#record.storeObserver] : [])]);
+    const run = { ...this.#measured, nowMillis: playedMillis, hasEndedEarly: !this.#hasConcluded };
+    const { readings, fields } = meters.measure({
+      ...run,
+      kvUntilMillis: workload.kv && Math.min(this.#scenario.durationMillis, this.#timelineEndMillis),
+      raft: 'polled',
+      nameOf: (member) => member,
+    });
+    const bounds = checkBounds(expect.limits, readings, run);
+    const measured = { readings, bounds: bounds.results, responses: meters.clients.responses };
+    const all = [...checkers, ...expectations.checkers];
     const observations = this.#results.find((one) => one.observations)?.observations;
     const clients = this.#results.flatMap((one) => one.clients ?? []);
     const evidence = observations && countFaults({ ...observations, clients });
@@ -286,6 +294,7 @@ class LiveRun {
     const violations = [
       ...this.#violations,
       ...bus.finish(),
+      ...bounds.violations,
       ...this.#damages,
       ...this.#results.flatMap((one) => one.violations ?? []),
     ]
@@ -299,11 +308,12 @@ class LiveRun {
       violations: violations.map(withCheckerRequirement),
       ...coverageOf(all, violations, expectations.emptySelections, this.#scenario, {
         effects: expect.checksEffects
-          ? withEvidence(this.#effects(all, skippedCheckers), evidence ?? [])
+          ? withEvidence(this.#effects(all, skippedCheckers, measured), evidence ?? [])
           : undefined,
+        bounds: bounds.results,
         gaps: [...this.#gaps, ...bus.state.gaps],
       }),
-      metrics: { ...meter.metricsFor(this.#scenario), ...serviceMetrics(this.#measured?.services) },
+      ...fields,
       simulatedMillis: playedMillis,
       ...(this.#settleMillis !== undefined && { settleMillis: this.#settleMillis }),
       events: this.#offlineChecker.count,
@@ -330,9 +340,8 @@ class LiveRun {
     await this.#start(cluster);
     if (this.#over) return;
     const { isPaced = false } = this.#options;
-    let hasEnded = false;
     const actors = new RealActors(cluster, this.#offlineChecker, {
-      isOver: () => hasEnded || cluster.now >= scenario.durationMillis,
+      isOver: () => cluster.now >= Math.min(scenario.durationMillis, this.#timelineEndMillis),
       awaitRead: (revision) => this.#awaitHistory(() => revision <= 1 || this.#truth.revisions.has(revision)),
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
@@ -427,12 +436,11 @@ class LiveRun {
     this.#timeline = timeline;
     try {
       await Promise.race([timeline.run(), failed, watching]);
-      hasEnded = true;
+      this.#timelineEndMillis = cluster.now;
       for (const part of this.#parts) await Promise.race([part.timelineEnded?.(), failed]);
       await Promise.race([this.#settle(cluster, timeline), failed]);
       await this.#stopServices();
       for (const part of this.#parts) await Promise.race([part.conclude?.(), failed]);
-      if (service !== undefined) this.#offlineChecker.emit({ type: 'services-measured', ...this.#measured });
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
       actors.close();
@@ -567,18 +575,22 @@ class LiveRun {
       );
   }
 
-  #effects(checkers: readonly Checker[], skipped: readonly string[]): readonly ItemEffect[] {
+  #effects(
+    checkers: readonly Checker[],
+    skipped: readonly string[],
+    measured: Pick<FinishedRun, 'readings' | 'bounds' | 'responses'>,
+  ): readonly ItemEffect[] {
     const { effects = [], disruptions = [] } = this.#timeline ?? {};
     const { modes } = this.#scenario;
     const written = writtenEffects(this.#scenario, {
       checkers,
       disruptions,
-      responses: this.#responses,
+      ...measured,
       ...this.#measured,
       assertionEffect: ({ path, condition }) =>
         this.#hasConcluded || path[0] === 'always'
           ? this.#live.expectations.effectOf(condition, this.#live.bus.state)
-          : 'the run ended early',
+          : endedEarlyText,
     });
     // A scenario for both modes leaves these checkers to the simulation.
     return [
@@ -638,14 +650,24 @@ class LiveRun {
   #pollStatus(cluster: LiveCluster): Promise<void> {
     // Polls overlap, so a response is compared only with those that arrived before its request.
     const earlier = new Map(this.#revisions);
+    if (this.#leader?.member.isUp === false) this.#loseLeader();
     return cluster.view.refresh((member, { leader, term, revision }) => {
       this.#checkRevision(member, earlier.get(member) ?? 0, revision);
       this.#offlineChecker.noteRevision(revision);
+      const [elected, last] = [cluster.view.memberOf(leader), this.#leader];
+      if (member === last?.member && elected !== member && term >= last.term) this.#loseLeader();
       const election = `${term} ${leader}`;
-      if (cluster.view.memberOf(leader) === undefined || this.#elected.has(election)) return;
+      if (elected === undefined || this.#elected.has(election)) return;
       this.#elected.add(election);
+      if (term > (last?.term ?? 0)) this.#leader = { member: elected, term };
       this.#offlineChecker.emit({ type: 'role-changed', member: leader, role: 'leader', term, leader });
     });
+  }
+
+  /** Records that the leader has stopped or stepped down, which counts as a change even if no member succeeds it. */
+  #loseLeader(): void {
+    this.#offlineChecker.emit({ type: 'member-stopped', member: must(this.#leader).member.id });
+    this.#leader = undefined;
   }
 
   /** A member of a store serves only after it has caught up, so not even a restart may lower its revision. */

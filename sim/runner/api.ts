@@ -85,9 +85,14 @@ export interface SweepResult {
   readonly reproduced?: number;
   readonly runs: number;
   readonly passed: number;
-  /** The distribution of each metric over the runs that had it. */
+  /** The distribution of each metric over the runs that had it whole. `cutShort` counts the others. */
   readonly metrics: Readonly<
-    Record<string, Readonly<Record<'runs' | 'mean' | 'min' | 'p50' | 'p90' | 'p99' | 'max', number>>>
+    Record<
+      string,
+      Readonly<
+        Record<'runs' | 'mean' | 'min' | 'p50' | 'p90' | 'p99' | 'max', number> & { cutShort?: number }
+      >
+    >
   >;
   /** The results of the lowest failed seeds, at most 100. */
   readonly failed: readonly ScenarioResult[];
@@ -227,6 +232,16 @@ export interface ScenarioResult {
   readonly log?: readonly string[];
   /** The run's measurements by name, such as `election-time` or `availability:default/shop`. */
   readonly metrics: Readonly<Record<string, number>>;
+  /** The metrics whose true value may be worse, such as the time of an election that had no winner. */
+  readonly cutShort?: readonly string[];
+  /** Each limit of `bounds`, with the value of its metric if the run measured it. */
+  readonly bounds?: readonly {
+    readonly name: string;
+    readonly metric: string;
+    readonly limit: number;
+    readonly value?: number;
+    readonly outcome: 'held' | 'violated' | 'not-exercised';
+  }[];
   /** The store's elections, in order. One that the run ended in has no `leader` or `term`. */
   readonly elections?: readonly {
     readonly cause: 'start' | 'leader-stopped' | 'leader-stepped-down' | 'challenge';

@@ -9,7 +9,7 @@ import { stripVTControlCharacters } from 'node:util';
 
 import { formatYaml } from '../../src/api/yaml/format.ts';
 import { invocation, quoteArgument } from '../../src/host/command-line.ts';
-import { MetricDistributions } from '../scenario/metrics/distribution.ts';
+import { MetricDistributions } from '../checks/metrics/distribution.ts';
 import type { Extension } from '../scenario/extensions/extension.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
 import { formatParameter } from '../scenario/parameters.ts';
@@ -141,7 +141,7 @@ export class LibraryScenario {
         while (next <= to) {
           const report = outcome.add(await run(next++));
           totals.runs++;
-          metrics.add(report.metrics);
+          metrics.add(report);
           if (failFast && report.verdict === 'failed') next = Infinity;
           if (report.verdict === 'passed') totals.passed++;
           else

@@ -7,7 +7,8 @@ import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
 import { exemptionTable } from '../cluster/exemptions.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
-import { distributionLines, metricLines } from '../scenario/metrics/metric-text.ts';
+import { boundText } from '../checks/metrics/check-bounds.ts';
+import { distributionLines, metricLines } from '../checks/metrics/metric-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
@@ -65,17 +66,22 @@ function changeLines(changes: readonly string[]): readonly string[] {
   return labelled('remedy', [...changes, ...(hasOtherSteps ? [caveat] : [])]);
 }
 
-export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport, title?: string): string {
+export function renderRun(
+  scenario: Pick<Scenario, 'name'>,
+  report: TimedReport,
+  title?: string,
+  details = false,
+): string {
   const speed = report.simulatedMillis / report.realMillis;
   const lines = [
     `${title ?? verdictText(report)}  ${scenario.name}, seed ${report.seed}`,
     ...differenceLines(report),
     ...effectLines(report),
+    ...measuredLines(report, details),
     `  simulated  ${(report.simulatedMillis / 1000).toFixed(3)} s in ${(report.realMillis / 1000).toFixed(3)} s real (${speed.toFixed(1)} ×)`,
     `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
     `  trace      ${report.traceHash}`,
     ...outcomeLines(report),
-    ...labelled('metrics', metricLines(report.metrics)),
     ...serviceLines(report.services),
     ...healthLines(report),
     ...labelled('api-load', (report.apiLoads ?? []).map(loadText)),
@@ -93,6 +99,22 @@ export function renderRun(scenario: Pick<Scenario, 'name'>, report: TimedReport,
     ...violationLines(report),
   ];
   return lines.join('\n');
+}
+
+/** Formats each bound with the value of its metric. The other metrics need `details`, unless there is no bound. */
+export function measuredLines(
+  report: Pick<TimedReport, 'bounds' | 'metrics' | 'cutShort'>,
+  details: boolean,
+): readonly string[] {
+  const { bounds = [], cutShort = [] } = report;
+  const colors = { held: String, violated: stdoutColors.red, 'not-exercised': stdoutColors.yellow };
+  return [
+    ...labelled(
+      'bounds',
+      bounds.map((one) => colors[one.outcome](boundText(one, cutShort.includes(one.metric)))),
+    ),
+    ...labelled('metrics', details || bounds.length === 0 ? metricLines(report) : []),
+  ];
 }
 
 export function verdictText(report: Parameters<typeof shownVerdict>[0]): string {
@@ -134,6 +156,10 @@ export function renderSweep(
   const exemptions = Object.keys(exemptionTable)
     .filter((one) => source.type === 'generated' && one in report.probes)
     .map((one) => `${one} ${report.probes[one]!.times}`);
+  const bounded = report.bounded ?? [];
+  const shown = Object.entries(report.metrics).filter(
+    ([metric]) => details || bounded.length === 0 || bounded.includes(metric),
+  );
   const components = Object.entries(report.components).map((entry) => entry.join(' '));
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds ${outcome}; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
@@ -144,7 +170,7 @@ export function renderSweep(
     ...(details ? detailLines(report) : [summaryLine(report)]),
     ...labelled('exemptions', exemptions.length === 0 ? [] : [exemptions.join(', ')]),
     ...labelled('not tested', report.untested ?? []),
-    ...labelled('metrics', distributionLines(report.metrics, details)),
+    ...labelled('metrics', distributionLines(Object.fromEntries(shown), details)),
     ...tallyLines(report.services),
     ...labelled('notice', report.notices),
   ];

@@ -2,13 +2,13 @@ import { sum } from '../../src/base/lists.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { neverHeld } from '../checks/assertions/always.ts';
 import { checkers } from '../checks/checkers/registry.ts';
+import { isMinimum } from '../checks/metrics/check-bounds.ts';
+import { baseNameOf, metricNames } from '../checks/metrics/metric.ts';
 import { isBare, shrink, type Shrinkable, type Shrunk } from '../search/shrink/shrink.ts';
 import type { TimedReport } from './scenario-run.ts';
 
 /** The names under which a run reports that drydock's own code threw. */
 const internalFailures: ReadonlySet<string> = new Set(['assertion', 'crash']);
-/** The bounds on a share of the requests. In a shorter run, an outage that was harmless would violate them. */
-const shareBounds: ReadonlySet<string> = new Set(['availability', 'api-availability']);
 /** The number of a run's requests varies by about this share with the timing of its start and end. */
 const requestsTolerance = 0.01;
 
@@ -38,7 +38,8 @@ export async function shrinkFailure<S extends Shrinkable>(
   }
   const { checker } = first;
   onSmaller?.(original, checker, 0);
-  const isShare = shareBounds.has(checker);
+  // In a shorter run, an outage that was harmless would violate a minimum, such as that of `availability`.
+  const isShare = metricNames.includes(baseNameOf(checker)) && isMinimum(checker);
   const requestsMin = isShare ? (1 - requestsTolerance) * countRequests(originalReport) : 0;
   const stillFails = async (candidate: S): Promise<boolean> => {
     if (isShare && candidate.duration !== original.duration) return false;

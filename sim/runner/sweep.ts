@@ -2,7 +2,8 @@ import { tallyServices, type ServiceTally } from '../checks/availability/service
 import { compareStrings } from '../../src/base/order.ts';
 import { faultKinds } from '../engine/core/fault-hits.ts';
 import { probes, type probesByScope } from '../checks/probes/registry.ts';
-import { MetricDistributions, type Distribution } from '../scenario/metrics/distribution.ts';
+import { baseNameOf } from '../checks/metrics/metric.ts';
+import { MetricDistributions, type Distribution } from '../checks/metrics/distribution.ts';
 import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { tuneEngineForGuests } from './engine-tuning.ts';
@@ -82,6 +83,8 @@ export interface SweepReport extends ReturnType<SweepOutcome['result']> {
   readonly checkers: OccurrenceCounts;
   /** The distribution of each metric of a scenario file's runs. */
   readonly metrics: Readonly<Record<string, Distribution>>;
+  /** The metrics, without subjects, that the scenario has bounds for. */
+  readonly bounded?: readonly string[];
   /** The results of a scenario file's `service` workload. */
   readonly services: Readonly<ServiceTally>;
   /** The distinct notices of a scenario file's runs, up to a limit. */
@@ -150,6 +153,7 @@ class Totals {
   #events = 0;
   readonly #services: ServiceTally = {};
   readonly #metrics = new MetricDistributions();
+  readonly #bounded = new Set<string>();
   readonly #notices = new Set<string>();
   readonly #steps: Tally = new Map();
   readonly #checkers: Tally = new Map();
@@ -181,8 +185,10 @@ class Totals {
   }
 
   /** Adds what can be summed only if all runs have the same scenario. */
-  addDetails({ seed, metrics, services, notices }: TimedReport): void {
-    this.#metrics.add(metrics);
+  addDetails(report: TimedReport): void {
+    const { seed, bounds = [], services, notices } = report;
+    this.#metrics.add(report);
+    for (const { metric } of bounds) this.#bounded.add(baseNameOf(metric));
     tallyServices(this.#services, seed, services);
     for (const notice of notices) if (this.#notices.size < noticesMax) this.#notices.add(notice);
   }
@@ -205,6 +211,7 @@ class Totals {
       probes: Object.fromEntries(this.#probes),
       checkers: Object.fromEntries(this.#checkers),
       metrics: this.#metrics.report(),
+      ...(this.#bounded.size > 0 && { bounded: [...this.#bounded].toSorted() }),
       services: this.#services,
       notices: [...this.#notices].toSorted(compareStrings),
     };

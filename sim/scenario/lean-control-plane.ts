@@ -1,5 +1,6 @@
 /** Decides which parts of a scenario need the full control plane, because they concern Raft or its disk. */
 
+import { groupOf } from '../checks/metrics/bounds.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { storeCheckers } from '../checks/checkers/registry.ts';
 import type { Report } from '../cluster/input/schema.ts';
@@ -60,8 +61,9 @@ function* needsOf(raw: RawScenario): Iterable<Need> {
     if (typeof name === 'string' && ofStore.has(name))
       yield [['expect', 'always', i], `${name} checks the store`];
   }
-  for (const name of ['leader-changes', 'write-gap'] as const)
-    if (expect.bounds?.[name] !== undefined) yield [['expect', 'bounds', name], 'it checks the store'];
+  for (const name of Object.keys(expect.bounds ?? {}))
+    if (!['services', 'health', 'api-load', 'lists'].includes(groupOf(name)))
+      yield [['expect', 'bounds', name], 'it checks the store'];
   for (const [i, final] of (expect.finally ?? []).entries()) {
     for (const name of ['converged', 'release'])
       if (name in final) yield [['expect', 'finally', i, name], "it compares the store's members"];

@@ -93,6 +93,6 @@ function timesRequests({ guests, cluster, workload, expect }: Scenario): boolean
     cluster.behaviours.some((one) => 'serve' in one) ||
     calls.some((call) => 'timeout' in call || 'retries' in call) ||
     workload.service?.some((target) => 'rate' in target || 'retries' in target) === true ||
-    expect.clientBounds.some((bounds) => 'latency' in bounds)
+    expect.limits.some(({ metric }) => metric.startsWith('latency'))
   );
 }

@@ -1,4 +1,5 @@
 import type { Pod } from '../../src/api/types/pod.ts';
+import { sum } from '../../src/base/lists.ts';
 import { horizontalPodAutoscalers, nodes, pods } from '../../src/client/resources.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
 import { minTolerationMillis } from '../../src/controllers/nodes/tolerations.ts';
@@ -7,12 +8,13 @@ import type { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.t
 import { whyUnsettled } from '../checks/operations/settled.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { appliedEntries, type Behaviour, type FailurePeriod } from '../cluster/containers/behaviour.ts';
+import { appliedEntries, periodsOf, type Behaviour } from '../cluster/containers/behaviour.ts';
 import { millisBounds } from '../cluster/input/ranges.ts';
 import { leakMillis } from '../cluster/load/holdings.ts';
 import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import { placedPods } from './actions/procedure.ts';
 import { GrowthWaits, type Wait } from './growth-waits.ts';
+import { PendingChanges, rolloutEvent } from './pending-changes.ts';
 import type { Scenario } from './scenario.ts';
 import { takeoverMillis } from '../cluster/cluster-model.ts';
 import type { GapParts } from '../manifests/gap.ts';
@@ -58,6 +60,9 @@ export class Reaction implements Checker {
   readonly #scenario: Scenario;
   readonly #sources: ReactionSources;
   readonly #growth: GrowthWaits;
+  readonly #changes = new PendingChanges();
+  /** The longest time that a behaviour states for the start and the stop of a pod. */
+  readonly #podMillis: number;
   /** When a container of each behaviour first started after a step. Later starts only repeat the behaviour. */
   readonly #starts = new Map<Behaviour, number>();
   /** When each node's NoExecute taints were added. */
@@ -72,12 +77,17 @@ export class Reaction implements Checker {
   constructor(scenario: Scenario, sources: ReactionSources) {
     this.#scenario = scenario;
     this.#sources = sources;
+    const times = scenario.cluster.behaviours.map(({ pull, start, ready, stop }) =>
+      sum([pull, start, ready, stop].map((one = '0s') => millisBounds(one)[1])),
+    );
+    this.#podMillis = Math.max(0, ...times);
     this.#growth = new GrowthWaits(() => sources.lastStepMillis());
   }
 
   observe(observation: Observation, state: ClusterState): undefined {
     const { atMillis } = observation;
     this.#growth.observe(observation, state);
+    this.#changes.observe(observation);
     if (observation.type === 'object-changed') {
       const {
         kind,
@@ -107,8 +117,18 @@ export class Reaction implements Checker {
       this.#sources.lastRateStepMillis(),
       ...onsets,
     );
-    const waits = [...this.#waits(nowMillis)].filter(([untilMillis]) => untilMillis > nowMillis);
-    if ([...waits, ...growing].some(([untilMillis]) => untilMillis <= limitMillis)) return false;
+    const { state } = this.#sources.snapshot();
+    const changes = [...this.#changes.waits(state, this.lastCauseMillis, this.#podMillis)].filter(
+      ([untilMillis]) => untilMillis > nowMillis,
+    );
+    // Such a change can end long before its deadline, and the cluster then reacts to it.
+    if (changes.length > 0 && nowMillis < limitMillis) {
+      this.#dueMillis = nowMillis;
+      return false;
+    }
+    const waits = [...changes, ...this.#waits(nowMillis)].filter(([untilMillis]) => untilMillis > nowMillis);
+    if (changes.length === 0 && [...waits, ...growing].some(([untilMillis]) => untilMillis <= limitMillis))
+      return false;
     // A request that hangs is a failure only after its timeouts, which bound this wait.
     this.#quietAtMillis ??= nowMillis;
     if (this.#sources.pendingSinceMillis() < this.#quietAtMillis - pollMillis) return false;
@@ -118,6 +138,15 @@ export class Reaction implements Checker {
       location: `${this.#scenario.file}:${this.#scenario.lineAt(['duration'])}`,
       remedy: 'increase `duration`',
     }));
+    const stuck = changes.length > 0 ? [] : this.#changes.rollouts(state);
+    this.unfinished = [
+      ...this.unfinished,
+      ...stuck.map((workload) => ({
+        subject: `the run ended before ${rolloutEvent(workload)}`,
+        cause: 'it had stopped making progress',
+        remedy: 'accept this gap if the rollout is meant to stall',
+      })),
+    ];
     return true;
   }
 
@@ -155,20 +184,16 @@ export class Reaction implements Checker {
     const sinceMillis = this.#sources.outageSinceMillis();
     // The results of requests that hang are known that much later.
     const lagMillis = Math.max(0, nowMillis - this.#sources.pendingSinceMillis());
-    for (const bound of [
-      ...expect.clientBounds.map((one) => one['longest-outage']),
-      expect.bounds['longest-downtime'],
-    ])
-      if (sinceMillis !== undefined && typeof bound === 'string')
-        yield [sinceMillis + millisBounds(bound)[1] + quietMillis + lagMillis, 'the end of an outage'];
+    for (const { metric, limit } of expect.limits)
+      if (sinceMillis !== undefined && metric.startsWith('longest-'))
+        yield [sinceMillis + limit + quietMillis + lagMillis, 'the end of an outage'];
   }
 
   /** Returns how long the cluster can look unchanged although a reaction is under way. */
   #quietMillisIn(state: ClusterState): number {
     const { cluster, workload } = this.#scenario;
-    const isSlow =
-      whyUnsettled(state) !== undefined ||
-      state.list(horizontalPodAutoscalers).length + cluster.pools.length > 0;
+    const isUnsettled = whyUnsettled(state) !== undefined;
+    const isSlow = isUnsettled || state.list(horizontalPodAutoscalers).length + cluster.pools.length > 0;
     const mayFailProbes =
       cluster.infers === true ||
       cluster.behaviours.some((one) => 'fail' in one || 'depends-on' in one || 'serve' in one);
@@ -182,7 +207,10 @@ export class Reaction implements Checker {
       ...(mayFailProbes ? state.list(pods).flatMap(probeMillisOf) : []),
       ...(workload.service ?? []).map(({ delay = '0s' }) => millisBounds(delay)[1]),
     ];
-    return Math.max(isSlow ? slowQuietMillis : 0, quietMillis + Math.max(0, ...delays));
+    return Math.max(
+      isSlow ? slowQuietMillis + (isUnsettled ? this.#podMillis : 0) : 0,
+      quietMillis + Math.max(0, ...delays),
+    );
   }
 
   *#evictions(state: ClusterState, { controllers }: Timing): Iterable<Wait> {
@@ -199,12 +227,8 @@ export class Reaction implements Checker {
   /** Returns the times at which the behaviours change. */
   #onsets(): readonly number[] {
     return this.#scenario.cluster.behaviours.flatMap((behaviour) => {
-      const { exit, fail = {}, cpu, memory, uses = {} } = behaviour;
       const startMillis = this.#starts.get(behaviour) ?? -Infinity;
-      const periods = [exit, ...Object.values(fail), cpu, memory, ...Object.values(uses)]
-        .flat()
-        .filter((one) => typeof one === 'object') as readonly FailurePeriod[];
-      return periods.flatMap(({ at, after }) => [
+      return periodsOf(behaviour).flatMap(({ at, after }) => [
         ...(at === undefined ? [] : [millisBounds(at)[1]]),
         ...(after === undefined ? [] : [startMillis + millisBounds(after)[1]]),
       ]);

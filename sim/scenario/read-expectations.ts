@@ -2,7 +2,8 @@
 
 import type { Release } from '../engine/fault-target.ts';
 import type { ServiceTarget } from '../checks/availability/service-workload.ts';
-import { boundNames, bounds, type Bounds } from '../checks/checkers/bounds.ts';
+import { boundsSchema, type Bounds } from '../checks/metrics/bounds.ts';
+import { scenarioLimits } from '../checks/metrics/check-bounds.ts';
 import { checkers, storeCheckers, type CheckerName } from '../checks/checkers/registry.ts';
 import {
   durationMillis,
@@ -71,9 +72,7 @@ export function expectationsSchemaWith(added: readonly string[]): Schema {
   return objectSchema({
     always: { type: 'array', items: either({ type: 'object' }, alwaysSchema, checkerSchema) },
     eventually: { type: 'array', items: eventuallySchema },
-    bounds: objectSchema(
-      Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
-    ),
+    bounds: boundsSchema,
     liveness: durationSchema,
     'hung-disk': durationSchema,
     'faulty-minority': durationSchema,
@@ -141,8 +140,8 @@ export function readExpectations(
   });
   const awaited = eventually.map((one, i) => readEventually(one, at('eventually', i)));
   for (const [i, { condition }] of awaited.entries()) record('eventually', i, condition);
-  for (const name of boundNames(raw.bounds ?? {}, clients))
-    written.push({ name, path: ['bounds', name], isChecker: true });
+  for (const name of new Set([raw, ...clients].flatMap(({ bounds = {} }) => Object.keys(bounds))))
+    written.push({ name, path: ['bounds', name], isChecker: false });
   for (const name of ['liveness', 'faulty-minority', 'hung-disk'] as const)
     if (raw[name] !== undefined) written.push({ name, path: [name], isChecker: false });
   const finalExpectations = finals.flatMap((one, i) => readFinal(one, at('finally', i)) ?? []);
@@ -173,10 +172,9 @@ export function readExpectations(
     eventually: awaited,
     written,
     checksEffects: raw.effects !== false,
-    bounds: raw.bounds ?? {},
+    limits: scenarioLimits(raw.bounds ?? {}, clients),
     complete: raw.complete ?? true,
     accept: raw.accept ?? [],
-    clientBounds: clients.map((client) => ({ ...raw.bounds, ...client.bounds })),
     livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
     hungDiskMillis: raw['hung-disk'] === undefined ? undefined : durationMillis(raw['hung-disk']),
     faultyMinorityMillis:

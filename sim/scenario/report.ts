@@ -10,8 +10,9 @@ import { GuestError } from '../cluster/guests/guest-error.ts';
 import type { GuestReport } from '../cluster/guests/guest-report.ts';
 import type { ItemEffect } from './effects.ts';
 import type { Gap } from '../manifests/gap.ts';
-import type { Election } from './metrics/election-meter.ts';
-import type { Metrics } from './metrics/metric.ts';
+import type { Election } from '../checks/metrics/election-meter.ts';
+import type { BoundResult } from '../checks/metrics/check-bounds.ts';
+import type { Measured } from '../checks/metrics/metric.ts';
 import type { ChainLink } from './chain/link.ts';
 import type { ApiLoadReport } from '../cluster/load/load-tally.ts';
 
@@ -37,7 +38,7 @@ export interface RunDefault {
 }
 
 /** The result of a run. The scenario and the seed determine all of it. */
-export interface SimulationReport extends ApplicationReport {
+export interface SimulationReport extends ApplicationReport, Measured {
   readonly scenario: string;
   /** Set if the run had one component instead of a cluster. */
   readonly component?: string;
@@ -57,7 +58,8 @@ export interface SimulationReport extends ApplicationReport {
   readonly chain?: readonly ChainLink[];
   /** The outcome of each checker that the run had, by name. */
   readonly checkers: Readonly<Record<string, CheckerOutcome>>;
-  readonly metrics: Metrics;
+  /** Each limit of the scenario's bounds, with the value of its metric. */
+  readonly bounds?: readonly BoundResult[];
   /** Absent if the run has no simulated Raft. */
   readonly elections?: readonly Election[];
   readonly simulatedMillis: number;

@@ -1,4 +1,5 @@
 import type { Checker, Violation } from '../cluster/observations.ts';
+import type { BoundResult } from '../checks/metrics/check-bounds.ts';
 import { exec } from './actions/exec.ts';
 import { outcomesOf, type RunDifference, type SimulationReport } from './report.ts';
 import type { Scenario } from './scenario.ts';
@@ -14,15 +15,21 @@ export function coverageOf(
   { expect, timeline, workload, manifests, guests, file }: Scenario,
   {
     effects,
+    bounds = [],
     gaps,
     differences = [],
   }: {
     readonly effects: readonly ItemEffect[] | undefined;
+    readonly bounds?: readonly BoundResult[];
     readonly gaps: readonly Gap[];
     readonly differences?: readonly RunDifference[];
   },
-): Pick<SimulationReport, 'checkers' | 'untested' | 'gaps' | 'effects' | 'differences'> {
-  const outcomes = outcomesOf(checkers, violations, emptySelections);
+): Pick<SimulationReport, 'checkers' | 'bounds' | 'untested' | 'gaps' | 'effects' | 'differences'> {
+  const ofBounds = [...Map.groupBy(bounds, ({ name }) => name)].map(([name, results]) => ({
+    name,
+    exercised: results.every(({ outcome }) => outcome === 'held'),
+  }));
+  const outcomes = outcomesOf([...checkers, ...ofBounds], violations, emptySelections);
   const ofItems = itemGaps(file, effects ?? []);
   // The text of a report relies on the gaps of the items being first.
   const all = [...ofItems.values(), ...(expect.checksEffects ? gaps : [])];
@@ -69,6 +76,7 @@ export function coverageOf(
   return {
     ...(reported.length > 0 && { differences: reported }),
     checkers: outcomes,
+    ...(bounds.length > 0 && { bounds }),
     ...(effects && { effects: effects.map(withAcceptance) }),
     ...(violations.length === 0 && openGapFields(all, expect.accept)),
   };

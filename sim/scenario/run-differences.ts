@@ -7,12 +7,12 @@
  */
 
 import type { ApiObject } from '../../src/api/types/meta.ts';
-import type { Container, Pod } from '../../src/api/types/pod.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { networkPolicies, pods } from '../../src/client/resources.ts';
 import { backdateMillis } from '../../src/platform/credentials.ts';
 import { schedulingConstraint } from '../checks/availability/scheduling-constraint.ts';
 import { timeoutMillisOf } from '../checks/availability/service-workload.ts';
-import { durationMillis } from '../cluster/input/schema.ts';
+import { findBehaviour } from '../cluster/containers/behaviour.ts';
 import { claimsOf } from '../../src/api/storage/binding.ts';
 import { isKind, type ClusterState } from '../cluster/cluster-state.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
@@ -93,12 +93,14 @@ export function differencesAndGaps(run: FinishedRun): {
 function lateResponses({ scenario, state, services = [], hasPassed }: FinishedRun): string | false {
   if (!hasPassed) return false;
   const late = services.flatMap((one, i) => {
-    const { 'longest-outage': outageMax, latency } = scenario.expect.clientBounds[i]!;
-    if (one.status !== 'measured' || typeof outageMax !== 'string' || latency !== undefined) return [];
+    const limits = scenario.expect.limits.filter(({ metric }) => metric.endsWith(`:${one.service}`));
+    const outageMax = limits.find(({ metric }) => metric.startsWith('longest-outage'))?.limit;
+    const hasLatency = limits.some(({ metric }) => metric.startsWith('latency'));
+    if (one.status !== 'measured' || outageMax === undefined || hasLatency) return [];
     const slowest = Math.min(state.slowestResponseMillis, timeoutMillisOf(scenario.workload.service![i]!));
     return [slowest, ...Object.values(one.latency?.percentileMillis ?? {})]
       .map((millis) => millis ?? 0)
-      .filter((millis) => millis > Math.max(durationMillis(outageMax), promptMillisMax));
+      .filter((millis) => millis > Math.max(outageMax, promptMillisMax));
   });
   const millis = Math.max(0, ...late);
   return (
@@ -118,17 +120,22 @@ function isNodeAutoscaler(object: ApiObject): boolean {
   return nodeAutoscalers.test([object.apiVersion, object.metadata.name, ...images].join(' '));
 }
 
-/** Reports whether a container got another image after a Service had begun to answer. */
+/** Reports whether a container got another image after a Service had begun to answer, and no behaviour makes it fail. */
 function hasNewImage(run: FinishedRun): boolean {
   const sinceMillis = firstAnswerMillisOf(run);
   const firstVersions = [...run.state.history.ofKind('Pod')].flatMap((track) => track[0] ?? []);
-  const containersOf = (isNew: boolean): readonly Container[] =>
+  const podsOf = (isNew: boolean): readonly Pod[] =>
     firstVersions
       .filter(({ atMillis }) => atMillis > sinceMillis === isNew)
-      .flatMap(({ object }) => (object as Pod).spec.containers);
-  const old = containersOf(false);
+      .map(({ object }) => object as Pod);
+  const old = podsOf(false).flatMap(({ spec }) => spec.containers);
   const [names, images] = [new Set(old.map(({ name }) => name)), new Set(old.map(({ image }) => image))];
-  return containersOf(true).some(({ name, image }) => names.has(name) && !images.has(image));
+  return podsOf(true).some((pod) =>
+    pod.spec.containers.some((container) => {
+      const { fail, exit } = findBehaviour(run.scenario.cluster.behaviours, pod, container) ?? {};
+      return names.has(container.name) && !images.has(container.image) && (fail ?? exit) === undefined;
+    }),
+  );
 }
 
 export function firstAnswerMillisOf({ services = [] }: FinishedRun): number {

@@ -42,6 +42,7 @@ interface OperatorOptions {
   readonly expectations: RunExpectations;
   readonly snapshot: () => Snapshot;
   readonly haveResponded: () => boolean;
+  readonly haveStarted: () => boolean;
   readonly recorder: Recorder | undefined;
   readonly chain: ChainBuilder | undefined;
   readonly access: OpenAccess;
@@ -165,6 +166,7 @@ export class ScenarioOperator {
         guests.hostsOf(name, state) ?? (name === outsideHost ? [world.host(name)] : undefined),
       conditions: expectations.conditions,
       haveResponded: this.#options.haveResponded,
+      haveStarted: this.#options.haveStarted,
       stepsEnded: () => expectations.stepsEnded(world.now),
       // A scenario that starts an election itself must not wait for the first one.
       ...(scenario.cluster.hasDefaultRaftTiming &&

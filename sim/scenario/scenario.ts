@@ -4,7 +4,7 @@ import type { Result } from '../../src/base/result.ts';
 import type { LimitValues } from '../../src/base/limits.ts';
 import type { Action } from './actions/action.ts';
 import type { Release } from '../engine/fault-target.ts';
-import type { Bounds } from '../checks/checkers/bounds.ts';
+import type { Limit } from '../checks/metrics/bounds.ts';
 import type { CheckerName } from '../checks/checkers/registry.ts';
 import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../checks/assertions/assertion.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
@@ -175,7 +175,8 @@ export interface Expectations {
   /** The conditions that the scenario lists under `always`. */
   readonly invariants: readonly AlwaysAssertion[];
   readonly eventually: readonly EventuallyAssertion[];
-  readonly bounds: Bounds;
+  /** The limits of `bounds`, and those of the `service` clients. */
+  readonly limits: readonly Limit[];
   /**
    * After the timeline and the workload, all faults are cleared on a random majority of the members, which
    * must make progress within this time while the others stay faulty. The remaining faults are then cleared
@@ -190,8 +191,6 @@ export interface Expectations {
   readonly complete: boolean;
   /** A gap that has one of these as its name or in its text does not make a run incomplete. */
   readonly accept: readonly string[];
-  /** By the index of a `service` client, `bounds` with the client's own. */
-  readonly clientBounds: readonly Bounds[];
   readonly finally: readonly FinalExpectation[];
   /** Time allowed, after the timeline and the workload, for the final expectations to hold. */
   readonly withinMillis: number;

@@ -4,9 +4,8 @@ import { perturbationActions } from './action-registry.ts';
 import { isControllerTest } from './controller-run/test-controller.ts';
 import { RunExpectations } from './run-expectations.ts';
 import { ApplicationMonitor } from '../checks/availability/application-monitor.ts';
-import { healthChecker } from '../checks/availability/service-bounds.ts';
+import { healthChecker } from '../checks/availability/health-checker.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
-import { boundCheckers } from '../checks/checkers/bounds.ts';
 import { checkers, clusterCheckers } from '../checks/checkers/registry.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { endlessEventWatchdog } from '../engine/core/endless-event.ts';
@@ -43,14 +42,12 @@ import { itemEffect, type ItemEffect } from './effects.ts';
 import { ChainBuilder } from './chain/chain-builder.ts';
 import { clusterAccess } from './extensions/cluster-access.ts';
 import { DumpPlacement } from './dump/dump-placement.ts';
-import { ClientMeter } from './metrics/client-meter.ts';
-import { ElectionMeter } from './metrics/election-meter.ts';
-import { ReplicationMeter } from './metrics/replication-meter.ts';
-import { serviceMetrics } from './metrics/service-metrics.ts';
+import { checkBounds, type BoundResult } from '../checks/metrics/check-bounds.ts';
+import { endedEarlyText, RunMeters, type Measurement } from '../checks/metrics/run-meters.ts';
 import { LostAddOns } from './model-gaps/lost-add-ons.ts';
 import { PathGaps } from './model-gaps/path-gaps.ts';
 import { Reaction } from './reaction.ts';
-import { StoreResponseCount, writtenEffects } from './written-effects.ts';
+import { writtenEffects } from './written-effects.ts';
 import { defaultsOf } from './run-defaults.ts';
 import { differencesAndGaps } from './run-differences.ts';
 import { labelsText } from '../cluster/input/scenario-scope.ts';
@@ -122,17 +119,18 @@ class Simulation {
   readonly #operator: ScenarioOperator;
   /** Undefined if the run does not wait for the cluster's reaction. */
   readonly #reaction: Reaction | undefined;
-  readonly #meters = {
-    elections: new ElectionMeter(),
-    replication: new ReplicationMeter(),
-    clients: new ClientMeter(),
-  };
-  readonly #responses = new StoreResponseCount();
+  readonly #meters = new RunMeters();
   /** Set when the final expectations have held for the first time. */
   #isExtended = false;
   #reactedAtMillis: number | undefined;
   /** Set when the scenario's own expectations are decided. The settle phase does not change them. */
-  #conclusion: { readonly application: ApplicationReport; readonly unmet: readonly Violation[] } | undefined;
+  #conclusion:
+    | {
+        readonly application: ApplicationReport;
+        readonly unmet: readonly Violation[];
+        readonly hasFailed: boolean;
+      }
+    | undefined;
 
   constructor(
     scenario: Scenario,
@@ -197,20 +195,18 @@ class Simulation {
       ),
       ...scenario.expect.extensionCheckers.map((create) => create()),
       ...this.#expectations.checkers,
-      ...boundCheckers(scenario.expect.bounds, scenario.workload.service),
       ...(scenario.workload.health === true ? [healthChecker()] : []),
     ];
     const observers = [
       ...this.#expectations.observers,
-      ...Object.values(this.#meters),
+      ...this.#meters.observers,
       ...[...(trustsCluster ? [] : [this.#probes]), ...recorders].map(observeOnly),
     ];
     if (scenario.expect.checksEffects && scenario.cluster.agents !== undefined)
       observers.push((this.#pathGaps = new PathGaps(() => this.#application.haveResponded)));
     this.#application = new ApplicationMonitor(
-      scenario.workload,
+      { ...scenario.workload, rates: scenario.rates, behaviours: scenario.cluster.behaviours },
       () => this.#cluster,
-      scenario.rates,
       this.#pathGaps?.visit,
     );
     if (scenario.cluster.agents !== undefined) observers.push(this.#application);
@@ -223,7 +219,7 @@ class Simulation {
         pendingSinceMillis: () => this.#application.pendingSinceMillis,
         outageSinceMillis: () => this.#application.outageSinceMillis,
       });
-      observers.push(this.#reaction, this.#responses);
+      observers.push(this.#reaction);
     }
     if (scenario.addOnGaps?.size) observers.push(new LostAddOns(scenario.addOnGaps));
     if (recordedText !== undefined) {
@@ -280,7 +276,9 @@ class Simulation {
       expectations: this.#expectations,
       snapshot: () => this.#settlePhase.snapshot(this.#bus.state),
       haveResponded: () =>
-        this.#application.haveResponded && (scenario.workload.kv === undefined || this.#responses.count > 0),
+        this.#application.haveResponded &&
+        (scenario.workload.kv === undefined || this.#meters.clients.responses > 0),
+      haveStarted: () => this.#application.haveStarted,
       recorder: this.recorder,
       chain: this.chain,
       access: clusterAccess(this.#cluster, this.#application, this.chain),
@@ -318,7 +316,8 @@ class Simulation {
       this.#conclusion?.application ??
       this.#application.report(result.failure?.error instanceof ScenarioError);
     this.#pathGaps?.report(this.#bus.state, this.#cluster.network.containers());
-    const violations = this.#violations(result);
+    const measured = this.#measure(application, this.#conclusion === undefined);
+    const violations = this.#violations(result, measured.violations);
     const controllers = this.#guests.reports;
     const apiLoads = this.#bus.state.apiLoads.map((tally) => tally.report());
     const chain =
@@ -341,11 +340,12 @@ class Simulation {
       ...(defaults.length > 0 && { defaults }),
       ...(chain && { chain }),
       ...coverageOf(this.#checkers, violations, this.#expectations.emptySelections, this.#scenario, {
-        effects: this.#reaction && this.#effects(application),
+        effects: this.#reaction && this.#effects(application, measured),
+        bounds: measured.results,
         gaps,
         differences,
       }),
-      ...this.#measure(application),
+      ...measured.fields,
       simulatedMillis: result.nowMillis,
       events: result.events,
       traceHash: result.traceHash,
@@ -374,16 +374,23 @@ class Simulation {
     };
   }
 
-  #measure({ services }: ApplicationReport): Pick<SimulationReport, 'metrics' | 'elections'> {
-    const { store } = this.#cluster;
-    const { elections, replication, clients } = this.#meters;
-    const ofClients = { ...clients.metricsFor(this.#scenario), ...serviceMetrics(services) };
-    if (store.isLean) return { metrics: ofClients };
-    const raft = elections.report(this.world.now, (member) => store.nameOf(member));
-    return { ...raft, metrics: { ...raft.metrics, ...replication.metrics, ...ofClients } };
+  #measure(application: ApplicationReport, hasEndedEarly: boolean) {
+    const [{ store }, { workload, durationMillis, expect }] = [this.#cluster, this.#scenario];
+    const run = { ...application, nowMillis: this.world.now, hasEndedEarly };
+    const { readings, fields } = this.#meters.measure({
+      ...run,
+      kvUntilMillis: workload.kv && durationMillis,
+      raft: store.isLean ? 'none' : 'observed',
+      apiLoads: this.#bus.state.apiLoads,
+      nameOf: (member) => store.nameOf(member),
+    });
+    return { readings, fields, ...checkBounds(expect.limits, readings, run) };
   }
 
-  #effects(application: ApplicationReport): readonly ItemEffect[] {
+  #effects(
+    application: ApplicationReport,
+    { readings, results }: Pick<Measurement, 'readings'> & { readonly results: readonly BoundResult[] },
+  ): readonly ItemEffect[] {
     const { effects = [], disruptions = [] } = this.#operator.timeline ?? {};
     const { cluster, lineAt, isRemedy } = this.#scenario;
     return [
@@ -405,17 +412,19 @@ class Simulation {
         ...application,
         checkers: this.#checkers,
         disruptions,
-        responses: this.#responses,
+        responses: this.#meters.clients.responses,
+        readings,
+        bounds: results,
         assertionEffect: ({ path, condition }) =>
           this.#conclusion === undefined && path[0] !== 'always'
-            ? 'the run ended early'
+            ? endedEarlyText
             : this.#expectations.effectOf(condition, this.#bus.state),
       }),
     ];
   }
 
   /** Returns all violations in time order. Final expectations are not checked if the run stopped early. */
-  #violations(result: RunResult): readonly Violation[] {
+  #violations(result: RunResult, ofBounds: readonly Violation[]): readonly Violation[] {
     const found = [...this.#bus.finish(), ...this.#operator.violations, ...(this.#conclusion?.unmet ?? [])];
     if (result.failure !== undefined) {
       const { error } = result.failure;
@@ -424,7 +433,7 @@ class Simulation {
       found.push({ ...violationOfFailure(result.failure), ...(diagnosis && { diagnosis }) });
     }
     const { store } = this.#cluster;
-    return found
+    return [...found, ...ofBounds]
       .map((violation) => ({
         ...violation,
         message: store.withNames(violation.message),
@@ -445,7 +454,7 @@ class Simulation {
   #isOver(): boolean {
     if (this.#conclusion === undefined) this.#conclude();
     if (this.#conclusion === undefined) return false;
-    const over = this.#conclusion.unmet.length > 0 || this.#settlePhase.isOver || this.#hasFailed;
+    const over = this.#conclusion.hasFailed || this.#settlePhase.isOver || this.#hasFailed;
     if (over) this.#cluster.store.checkInvariants();
     return over;
   }
@@ -471,8 +480,9 @@ class Simulation {
     }
     const application = this.#application.report(unmet.length > 0);
     if (application.causes !== undefined) this.#bus.emit({ type: 'services-measured', ...application });
-    this.#conclusion = { application, unmet };
-    if (unmet.length === 0 && !this.#isExtended) this.#settlePhase.start(this.#bus.state);
+    const hasFailed = unmet.length + this.#measure(application, false).violations.length > 0;
+    this.#conclusion = { application, unmet, hasFailed };
+    if (!hasFailed && !this.#isExtended) this.#settlePhase.start(this.#bus.state);
   }
 
   #hasReacted(finishedAtMillis: number): boolean {

@@ -1,4 +1,8 @@
 import type { ApiClient } from '../../src/client/api-client.ts';
+import { services } from '../../src/client/resources.ts';
+import { whyUnsettled } from '../checks/operations/settled.ts';
+import { periodsOf } from '../cluster/containers/behaviour.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Performed, TargetContext } from './actions/action.ts';
 import { ConditionTimeout, denialOf, MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
@@ -33,6 +37,12 @@ const pollMillis = 20;
 const installMillisMax = 600_000;
 /** How long the objects wait for the nodes. */
 const nodesMillisMax = 30_000;
+/** How long a step waits for an application that does not settle. */
+const applicationMillisMax = 180_000;
+
+/** How long it waits for a response after the application has settled. */
+const slowResponseMillisMax = 15_000;
+const startPollMillis = 250;
 
 /** The current roles of a cluster's hosts. */
 export interface Roles<H> {
@@ -71,6 +81,8 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly conditions: ReadonlyMap<Condition, Monitor>;
   /** Reports whether each workload has had its first response. */
   readonly haveResponded: () => boolean;
+  /** Set in simulation. Reports whether each `service` client has begun its measurement. */
+  readonly haveStarted?: () => boolean;
   /** Called after each completed step. `index` is its position in the timeline, or -1 if an extension added it. */
   readonly done: (action: string, hosts: readonly H[], index: number) => void;
   /** Called when the scenario's objects have been applied. */
@@ -103,8 +115,9 @@ export class Timeline<H extends TargetHost> {
   /** Rejects when an operation fails, which may be while a later step is running. */
   readonly #failure = Promise.withResolvers<never>();
   #hasFailed = false;
-  /** How much later than written the steps run, because the dump had not started by the time of the first. */
+  /** How much later than written the steps run, because the dump or the application had not started by the time of the first. */
   #delayMillis = 0;
+  #hasAwaitedClients = false;
 
   constructor(platform: Platform, options: TimelineOptions<H>) {
     this.#options = options;
@@ -180,6 +193,7 @@ export class Timeline<H extends TargetHost> {
     for (const step of scenario.timeline) {
       try {
         await this.#awaitTrigger(step);
+        if (this.#mustAwaitClients(step)) await this.#awaitClients();
         await this.#options.refreshRoles?.();
         // On real processes, a step after the end of the run could restart a host.
         if (this.#hasFailed) return;
@@ -202,6 +216,40 @@ export class Timeline<H extends TargetHost> {
     this.#delayMillis = 1000 * seconds;
     notice(
       `the steps and the end of the run are ${seconds} s later than written, because the dump was still starting`,
+    );
+  }
+
+  /** A step that comes before the clients run would test nothing. An operation at time 0 prepares the later ones. */
+  #mustAwaitClients(step: Step): boolean {
+    const { scenario, state, haveStarted } = this.#options;
+    if (this.#hasAwaitedClients || !scenario.expect.checksEffects || haveStarted?.() !== false) return false;
+    const { trigger, action } = step;
+    const isSetup =
+      action.isOperation === true &&
+      'millis' in trigger &&
+      trigger.millis === 0 &&
+      step !== scenario.timeline.at(-1);
+    const areDeployed = scenario.workload.service!.every(
+      ({ name, namespace = 'default' }) => state.get(services, namespace, name) !== undefined,
+    );
+    return trigger.type !== 'when' && !isSetup && areDeployed && !hasFixedTimes(scenario);
+  }
+
+  /** Postpones this step and the later ones until the clients run. */
+  async #awaitClients(): Promise<void> {
+    const { world, state, haveStarted, notice } = this.#options;
+    const startMillis = world.now;
+    this.#hasAwaitedClients = true;
+    let deadline = startMillis + applicationMillisMax;
+    while (!haveStarted!() && world.now < deadline) {
+      if (whyUnsettled(state) === undefined) deadline = Math.min(deadline, world.now + slowResponseMillisMax);
+      await this.#sleep(startPollMillis);
+    }
+    // The clients get a second for their first requests.
+    await this.#sleep(1000);
+    this.#delayMillis += world.now - startMillis;
+    notice(
+      `the steps and the end of the run are ${secondsText(world.now - startMillis, 1)} later than written, because the application was still starting`,
     );
   }
 
@@ -275,8 +323,10 @@ export class Timeline<H extends TargetHost> {
     if (!isHarmless) this.disruptions.push({ step, atMillis: this.lastStepMillis });
     // A step that injects nothing may serve only to name its hosts.
     this.#effects.set(step, (isHarmless && step.as !== undefined) || effect);
-    const names = hosts.map(({ name }) => name).join(' ');
-    this.#platform.logger.info('step', { action: action.name, hosts: names });
+    const names = hosts.map(({ name }) => name);
+    if (!isHarmless && action.isOperation !== true)
+      this.#options.state.injected.add(names, this.lastStepMillis);
+    this.#platform.logger.info('step', { action: action.name, hosts: names.join(' ') });
     this.#options.done(action.name, hosts, this.#options.scenario.timeline.indexOf(step));
     return hosts;
   }
@@ -428,4 +478,12 @@ export class Timeline<H extends TargetHost> {
       }
     }
   }
+}
+
+/** Behaviours and rates that change at a time of the run would lose their place among postponed steps. */
+function hasFixedTimes({ cluster, rates = [] }: Scenario): boolean {
+  return (
+    cluster.behaviours.flatMap(periodsOf).some(({ at }) => at !== undefined) ||
+    rates.some((rate) => rate !== undefined && !rate.isRelative && rate.demand.length > 1)
+  );
 }

@@ -1,10 +1,10 @@
+import { groupOf, limitsOf } from '../checks/metrics/bounds.ts';
+import { subjectOf } from '../checks/metrics/metric.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { validateLabels, type ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import type { RawApiLoad } from './actions/api-load.ts';
 import type { RawScenario } from './raw-scenario.ts';
-
-const loadBounds = ['api-latency', 'api-availability'] as const;
 
 /** Validates what depends on the whole timeline: the names of `api-load` steps, and pods that later steps create. */
 export function validateApiLoads(
@@ -13,7 +13,7 @@ export function validateApiLoads(
   report: Report,
 ): void {
   const names: string[] = [];
-  const bounded = new Set(loadBounds.flatMap((bound) => Object.keys(expect.bounds?.[bound] ?? {})));
+  const limits = limitsOf(expect.bounds ?? {}).filter(({ metric }) => groupOf(metric) === 'api-load');
   const hasOtherSteps = timeline.some((step) => !('api-load' in step));
   for (const [i, step] of timeline.entries()) {
     if (step['api-load'] === undefined) continue;
@@ -21,7 +21,8 @@ export function validateApiLoads(
     const path = ['timeline', i, 'api-load'];
     if (names.includes(name)) report(path, ` repeats the name ${name}; choose another`);
     names.push(name);
-    const measuresOtherSteps = hasOtherSteps && bounded.has(name);
+    const measuresOtherSteps =
+      hasOtherSteps && limits.some(({ metric }) => (subjectOf(metric) ?? name) === name);
     if (list !== undefined && cluster['api-server'] === undefined && !measuresOtherSteps)
       scope.catalog.gaps.add({
         subject: `api-load ${name}: its lists cost the API server nothing`,
@@ -30,13 +31,12 @@ export function validateApiLoads(
     const problem = labels && validateLabels({ labels }, scope);
     if (problem !== undefined) report([...path, 'per-pod'], `: ${problem}`);
   }
-  for (const bound of loadBounds) {
-    for (const name of Object.keys(expect.bounds?.[bound] ?? {})) {
-      if (names.includes(name)) continue;
-      report(
-        ['expect', 'bounds', bound, name],
-        ` measures nothing; add an \`api-load\` step with this name${suggestion(name, names)}`,
-      );
-    }
+  for (const { name, metric } of limits) {
+    const step = subjectOf(metric);
+    if (step === undefined ? names.length > 0 : names.includes(step)) continue;
+    report(
+      ['expect', 'bounds', name, ...(metric === name ? [] : [step!])],
+      ` measures nothing; add an \`api-load\` step${step === undefined ? '' : ` with this name${suggestion(step, names)}`}`,
+    );
   }
 }

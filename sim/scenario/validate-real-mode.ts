@@ -2,7 +2,6 @@ import { type RealDeployment } from './actions/action.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import { roleText, leaseRoles } from '../cluster/roles.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
-import { boundNames } from '../checks/checkers/bounds.ts';
 import { isOutside } from '../checks/availability/service-workload.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
@@ -85,15 +84,6 @@ export function validateRealMode(
     report(
       ['behaviours'],
       ' have no effect on real images; remove them, add `sim` to `modes`, or add a `stand-in` to `images`',
-    );
-  // The cause of a failure decides whether it is a loss, and a real run cannot identify these causes.
-  if (
-    boundNames(expect.bounds ?? {}, workload.service).includes('lost-requests') &&
-    ((behaviours.length > 0 && sources.standIns.length > 0) || workload.service?.some(isOutside))
-  )
-    report(
-      ['expect', 'bounds', 'lost-requests'],
-      ` needs simulation with behaviours or \`via\`; remove it, ${remedy}`,
     );
   for (const [key, value] of Object.entries({ extensions, controllers }))
     if (value !== undefined) report([key], ` is only available in simulation; remove it, ${remedy}`);

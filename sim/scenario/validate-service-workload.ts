@@ -1,3 +1,5 @@
+import { groupOf } from '../checks/metrics/bounds.ts';
+import { subjectOf } from '../checks/metrics/metric.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Service } from '../../src/api/types/service.ts';
 import { suggestion } from '../../src/base/nearest.ts';
@@ -35,15 +37,15 @@ export function validateServiceWorkload(
   if (workload?.health !== true && expect.bounds?.['longest-downtime'] !== undefined)
     report(['expect', 'bounds', 'longest-downtime'], ' measures nothing; add `workload: {health: true}`');
   const targets = workload?.service;
-  if (targets === undefined) {
-    for (const bound of ['availability', 'longest-outage', 'lost-requests', 'latency'] as const) {
-      if (expect.bounds?.[bound] === undefined) continue;
-      report(['expect', 'bounds', bound], ' measures nothing; add `workload: {service: [{name: NAME}]}`');
-    }
-    return;
+  const labels = targets?.map(targetLabel) ?? [];
+  for (const bound of Object.keys(expect.bounds ?? {}).filter((name) => groupOf(name) === 'services')) {
+    const [path, label] = [['expect', 'bounds', bound], subjectOf(bound)];
+    if (targets === undefined) report(path, ' measures nothing; add `workload: {service: [{name: NAME}]}`');
+    else if (label !== undefined && !labels.includes(label))
+      report(path, ` names no client; expected one of ${labels.join(', ')} after the colon`);
   }
+  if (targets === undefined) return;
   if (agents === 0) report(['workload', 'service'], ' requires nodes; set `servers` and `agents` in cluster');
-  const labels = targets.map(targetLabel);
   for (const [i, target] of targets.entries()) {
     const problem =
       labels.indexOf(labels[i]!) < i
@@ -51,6 +53,11 @@ export function validateServiceWorkload(
         : (timingProblem(target) ??
           (objects && (referenceProblem(target, objects.filter(isService)) ?? pathProblem(target, objects))));
     if (problem !== undefined) report(['workload', 'service', i], problem);
+    if (target.nodes !== undefined && isOutside(target))
+      report(
+        ['workload', 'service', i, 'nodes'],
+        ' only applies to callers inside the cluster; remove it or `via`',
+      );
   }
 }
 

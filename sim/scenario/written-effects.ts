@@ -1,36 +1,26 @@
 /** Decides whether the workloads and expectations of a scenario file took effect, in simulation or on real processes. */
 
-import { WriteGap } from '../checks/checkers/write-gap.ts';
-import type { Checker, FactType, Observation } from '../cluster/observations.ts';
+import { groupOf } from '../checks/metrics/bounds.ts';
+import type { BoundResult } from '../checks/metrics/check-bounds.ts';
+import { inFlightMillis } from '../checks/metrics/client-meter.ts';
+import type { Reading } from '../checks/metrics/metric.ts';
+import type { Checker } from '../cluster/observations.ts';
 import type { ApplicationReport, ServiceReport } from '../cluster/service-report.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
-import { itemEffect, type EffectResult, type ItemEffect } from './effects.ts';
+import { allEffects, itemEffect, type Effect, type EffectResult, type ItemEffect } from './effects.ts';
 import type { Scenario, WrittenExpectation } from './scenario.ts';
 import type { Disruption } from './timeline.ts';
 import { isDataKind } from './workloads/data-workloads.ts';
-import { LoadBound } from '../checks/checkers/api-load-bounds.ts';
 
-/** A write that is acknowledged this soon after a fault may have been committed before it. */
-const inFlightMillis = 500;
-
-interface FinishedRun extends Pick<ApplicationReport, 'services' | 'workloads' | 'ran'> {
+export interface FinishedRun extends Pick<ApplicationReport, 'services' | 'workloads' | 'ran'> {
   readonly checkers: readonly Checker[];
   readonly disruptions: readonly Disruption[];
-  readonly responses: StoreResponseCount;
+  /** The number of the workloads' operations that the store has performed. */
+  readonly responses: number;
+  readonly readings: ReadonlyMap<string, Reading>;
+  readonly bounds: readonly BoundResult[];
   /** Returns the effect of an assertion or a final condition. */
   assertionEffect(expectation: WrittenExpectation): EffectResult;
-}
-
-/** Counts the operations of the workloads that the store has performed. */
-export class StoreResponseCount implements Checker {
-  readonly name = 'store-response-count';
-  readonly factTypes: readonly FactType[] = ['client-return'];
-  count = 0;
-
-  observe(observation: Observation): undefined {
-    if (observation.type === 'client-return' && !['unknown', 'refused'].includes(observation.outcome.type))
-      this.count++;
-  }
 }
 
 export function writtenEffects(scenario: Scenario, run: FinishedRun): readonly ItemEffect[] {
@@ -54,7 +44,7 @@ export function writtenEffects(scenario: Scenario, run: FinishedRun): readonly I
     ...expect.written.map((one) =>
       itemEffect(
         { kind: 'expectation', name: one.name, line: lineAt(['expect', ...one.path]) },
-        one.isChecker ? checkerEffect(one.name, scenario, run) : run.assertionEffect(one),
+        expectationEffect(one, scenario, run),
       ),
     ),
   ];
@@ -64,38 +54,51 @@ function workloadEffect(name: string, { durationMillis }: Scenario, run: Finishe
   if (name === 'health') return (run.ran?.length ?? 0) > 0 || 'no pod ran';
   const missed = faultsOf(run).find(({ atMillis }) => atMillis >= durationMillis);
   if (missed !== undefined) return `its clients stopped before ${stepText(missed)}; increase \`duration\``;
-  if (name === 'kv') return run.responses.count > 0 || 'none of its requests succeeded';
+  if (name === 'kv') return run.responses > 0 || 'none of its requests succeeded';
   return durationMillis > 0 || 'its clients had no time to run; increase `duration`';
 }
 
-function serviceEffect(report: ServiceReport | undefined, { disruptions }: FinishedRun): EffectResult {
+function serviceEffect(report: ServiceReport | undefined, run: FinishedRun): EffectResult {
   if (report?.status !== 'measured') return `no request was answered: ${report?.reason ?? 'none was sent'}`;
-  const last = disruptions.findLast(({ step }) => step.action.targets(step.value).writes !== 'manifests');
-  if (last === undefined || last.atMillis >= report.firstAnswerMillis) return true;
+  // Earlier operations may be what creates the Service.
+  const operation = run.disruptions.findLast(
+    ({ step }) => step.action.targets(step.value).writes !== 'manifests',
+  );
+  const missed = [faultsOf(run)[0], operation].find((one) => one && one.atMillis < report.firstAnswerMillis);
+  if (missed === undefined) return true;
   const start = secondsText(report.firstAnswerMillis, 1);
-  return `the measurement starts with the first response, or with the load of a \`rate\`, which came at ${start}, after ${stepText(last)}; move the step later`;
+  return `the measurement starts with the first response, or with the load of a \`rate\`, which came at ${start}, after ${stepText(missed)}; move the step later`;
 }
 
-function checkerEffect(name: string, scenario: Scenario, run: FinishedRun): EffectResult {
+function expectationEffect(expectation: WrittenExpectation, scenario: Scenario, run: FinishedRun): Effect {
+  const { name, path, isChecker } = expectation;
+  if (path[0] === 'bounds') {
+    const results = run.bounds.filter((one) => one.name === name);
+    if (results.length === 0) return 'every client has a `role`, or its own bound';
+    return allEffects(results.map((result) => boundEffect(result, scenario, run)));
+  }
+  if (!isChecker) return run.assertionEffect(expectation);
   const checker = run.checkers.find((one) => one.name === name);
   if (checker === undefined) return 'it runs only in simulation';
-  if (checker instanceof WriteGap) return writeGapEffect(checker, scenario, run);
-  if (checker instanceof LoadBound) return loadBoundEffect(checker, run);
-  if (name === 'longest-downtime')
-    return (run.workloads?.length ?? 0) > 0 || 'no workload without a Service ran';
-  const isDown = (one: ServiceReport): boolean =>
-    one.status === 'measured' && one.outages.some(({ ongoing }) => ongoing === true);
-  if (name === 'availability' && run.services?.some(isDown) === true)
-    return 'the run ended during an outage; increase `duration`';
   return checker.exercised !== false || 'nothing in the run could have violated it';
 }
 
+/** A bound that has held must also have been measured while the steps acted. */
+function boundEffect(result: BoundResult, scenario: Scenario, run: FinishedRun): EffectResult {
+  const span = run.readings.get(result.metric)?.span;
+  if (result.outcome !== 'held' || span === undefined) return result.reason ?? true;
+  if (groupOf(result.metric) !== 'api-load') return writeGapEffect(result.limit, span, scenario, run);
+  const missed = run.disruptions.find(({ atMillis }) => atMillis >= span.untilMillis);
+  return missed === undefined || `its clients stopped before ${stepText(missed)}; increase \`for\``;
+}
+
 function writeGapEffect(
-  { firstMillis, lastMillis = 0, millisMax }: WriteGap,
+  millisMax: number,
+  { fromMillis: firstMillis, untilMillis: lastMillis }: NonNullable<Reading['span']>,
   { durationMillis }: Scenario,
   run: FinishedRun,
 ): EffectResult {
-  if (firstMillis === undefined) return 'no write of a `kv` workload was acknowledged';
+  if (firstMillis === Infinity) return 'no write of a `kv` workload was acknowledged';
   for (const fault of faultsOf(run)) {
     if (fault.atMillis + millisMax < firstMillis)
       return `the measurement starts with the first write, which came after ${stepText(fault)}; move the step later`;
@@ -105,12 +108,6 @@ function writeGapEffect(
       return `the clients did not write for ${secondsText(millisMax)} after ${stepText(fault)}; increase \`duration\``;
   }
   return true;
-}
-
-function loadBoundEffect({ exercised, untilMillis }: LoadBound, { disruptions }: FinishedRun): EffectResult {
-  if (!exercised) return 'a step that it names had no successful request';
-  const missed = disruptions.find(({ atMillis }) => atMillis >= untilMillis);
-  return missed === undefined || `its clients stopped before ${stepText(missed)}; increase \`for\``;
 }
 
 function faultsOf({ disruptions }: FinishedRun): readonly Disruption[] {

@@ -3,7 +3,7 @@ import { secondsText } from '../engine/core/seconds-text.ts';
 import { termColor, type Colors } from './colors.ts';
 import { element, table, type Child } from '../../src/page/element.ts';
 import { logAt, lowerBound, memberAt, serversOf } from './recording-queries.ts';
-import { metricLines } from '../scenario/metrics/metric-text.ts';
+import { metricLines } from '../checks/metrics/metric-text.ts';
 import { linkText } from '../scenario/chain/link.ts';
 
 /** The number of log entries that fit in a row. */
@@ -141,7 +141,9 @@ export function violationsPanel(
 
 /** Shows the run's measurements. A recording of a real run from an earlier build has none. */
 export function metricsPanel({ report }: Recording): HTMLElement | undefined {
-  const lines = metricLines(report.metrics ?? {}).map((line) => element('p', { className: 'note' }, line));
+  const lines = metricLines({ ...report, metrics: report.metrics ?? {} }).map((line) =>
+    element('p', { className: 'note' }, line),
+  );
   return lines.length === 0 ? undefined : section('Metrics', ...lines);
 }
 

@@ -1,6 +1,5 @@
 /** Names the root cause of a diagnosis, and decides which outages the application's design accepts. */
 
-import { lostRequestsOf } from '../../checks/availability/service-bounds.ts';
 import { hasTrait, type CauseName } from '../../cluster/causes/table.ts';
 import { titleOf } from '../../manifests/manifest.ts';
 import type { Workload } from '../../manifests/workloads.ts';
@@ -133,7 +132,7 @@ export function countedLossOf(outage: Outage, plan: TestPlan): number {
     (outage.reason === 'no-readiness-probe' && isSingleton) ||
     outage.reason === 'stopped-while-in-endpoints' ||
     (outage.reason === 'load-balancer-delay' && loadBalancerDelay === undefined);
-  return isAssumed && lostRequestsMax === undefined ? 0 : lostRequestsOf(outage);
+  return isAssumed && lostRequestsMax === undefined ? 0 : outage.lost;
 }
 
 function selectsZone({ spec: { nodeSelector, affinity } }: Workload): boolean {

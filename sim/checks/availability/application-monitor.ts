@@ -3,6 +3,7 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { daemonSets, deployments, pods, services, statefulSets } from '../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
@@ -26,6 +27,9 @@ import { routeKinds } from '../../manifests/gateway-api.ts';
 interface Workloads {
   readonly service?: readonly ServiceTarget[];
   readonly health?: boolean;
+  /** By the index of a `service` client. */
+  readonly rates: readonly (ClientDemand | undefined)[] | undefined;
+  readonly behaviours: readonly Behaviour[];
 }
 
 type Sampler = ServiceClient | WorkloadWatcher | CapacityWatcher;
@@ -53,8 +57,6 @@ export class ApplicationMonitor implements Checker {
   notices: readonly string[] = [];
   readonly #workloads: Workloads;
   readonly #cluster: () => Cluster;
-  /** By the index of a `service` client. */
-  readonly #rates: readonly (ClientDemand | undefined)[];
   readonly #onPath: PathObserver | undefined;
   /** By their interval, because those with the same one share a timer. */
   readonly #samplers = new Map<number, Sampler[]>();
@@ -74,20 +76,14 @@ export class ApplicationMonitor implements Checker {
     | undefined;
   #changes = 0;
 
-  constructor(
-    workloads: Workloads,
-    cluster: () => Cluster,
-    rates: readonly (ClientDemand | undefined)[] = [],
-    onPath?: PathObserver,
-  ) {
+  constructor(workloads: Workloads, cluster: () => Cluster, onPath?: PathObserver) {
     this.#onPath = onPath;
-    this.#rates = rates;
     this.#workloads = workloads;
     this.#cluster = cluster;
   }
 
   start(): void {
-    const { service = [], health = false } = this.#workloads;
+    const { service = [], health = false, rates = [], behaviours } = this.#workloads;
     if (service.length === 0 && !health) return;
     const { network, calls, requests, agents } = this.#cluster();
     const { world, state } = network;
@@ -96,6 +92,7 @@ export class ApplicationMonitor implements Checker {
       calls,
       requests,
       state,
+      behaviours,
       faults: new NodeFaults(world, agents),
       history: new PodHistory(),
       onPath: this.#onPath,
@@ -109,7 +106,7 @@ export class ApplicationMonitor implements Checker {
         objects: new ObjectHealth(context),
         capacity: new CapacityWatcher(context),
       };
-    this.#clients = service.map((target, i) => new ServiceClient(target, context, this.#rates[i]));
+    this.#clients = service.map((target, i) => new ServiceClient(target, context, rates[i]));
     for (const client of this.#clients) this.#schedule(client, context);
     if (this.#health !== undefined) this.#schedule(this.#health.capacity, context);
   }
@@ -175,6 +172,11 @@ export class ApplicationMonitor implements Checker {
   /** Whether each Service and each watched workload has responded once, which starts its measurement. */
   get haveResponded(): boolean {
     return [...this.#clients, ...this.#watchers].every(({ tracker }) => tracker.hasAnswer);
+  }
+
+  /** Whether each client has begun its measurement, which with a rate is later than its first response. */
+  get haveStarted(): boolean {
+    return this.#clients.every(({ hasStarted }) => hasStarted);
   }
 
   /** When the latest of the outages began that have not ended. */

@@ -1,5 +1,6 @@
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
+import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { DependencyCalls } from '../../cluster/traffic/dependency-calls.ts';
 import type { Requests } from '../../cluster/traffic/requests.ts';
 import type { ServiceNetwork } from '../../cluster/traffic/service-network.ts';
@@ -13,10 +14,12 @@ export type PathObserver = (target: ServiceTarget, hops: readonly ApiObject[], h
 /** The sources from which an outage is explained. A real run has them too, but no models of containers. */
 export interface PodEvidence {
   readonly state: ClusterState;
-  readonly faults: Pick<NodeFaults, 'since'>;
+  readonly faults: Pick<NodeFaults, 'since' | 'allImpairedMillis'>;
+  readonly behaviours: readonly Behaviour[];
   readonly history: PodHistory;
   readonly network: Pick<ServiceNetwork, 'containers' | 'containersAt'> & {
     readonly isWritten?: boolean;
+    hasFaultyDisk?(node: string): boolean;
     readonly world: { readonly now: number };
   };
   readonly calls: Pick<DependencyCalls, 'check'>;

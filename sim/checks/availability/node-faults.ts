@@ -29,6 +29,9 @@ export class NodeFaults<N extends NodeView = Host> {
   /** The latest fault of each node. */
   readonly #faults = new Map<string, NodeFault>();
   #refreshedMillis = -1;
+  #allImpairedMillis = -Infinity;
+  /** When each node last had a fault that its callers cannot be expected to survive. */
+  readonly #unfitMillis = new Map<string, number>();
   #clientNodes: readonly N[] = [];
   #changes = 0;
   /** The faults at the last refresh, to detect a change. */
@@ -45,6 +48,12 @@ export class NodeFaults<N extends NodeView = Host> {
     return this.#changes;
   }
 
+  /** When the links of all nodes were last impaired equally, so that no node counted as cut off. */
+  get allImpairedMillis(): number {
+    this.#refresh();
+    return this.#allImpairedMillis;
+  }
+
   /** Returns the node's latest fault, if it was observed at or after `sinceMillis`. */
   since(node: string, sinceMillis: number): NodeFault | undefined {
     this.#refresh();
@@ -54,7 +63,7 @@ export class NodeFaults<N extends NodeView = Host> {
 
   /**
    * Returns the nodes on which a client can run without failures that are due to its own node. If every node
-   * has had a fault recently, they are the running nodes that recovered first.
+   * has had a fault recently, they are the running nodes that recovered first. A fault between nodes is not their own.
    */
   clientNodes(): readonly N[] {
     this.#refresh();
@@ -64,10 +73,12 @@ export class NodeFaults<N extends NodeView = Host> {
   #refresh(): void {
     const { now } = this.#world;
     if (now === this.#refreshedMillis) return;
-    const impaired = this.#impairedPathCounts();
+    const { impaired, isolated } = this.#impairedPaths();
     const running = this.#nodes.filter((node) => node.hasPower && node.pausedUntilMillis <= now);
     // A cut has two ends, so only the nodes with more impaired paths than others count as cut off.
     const impairedMin = Math.min(...running.map((node) => impaired.get(node.machine) ?? 0));
+    if (impairedMin > 0 && running.every((node) => impaired.get(node.machine) === impairedMin))
+      this.#allImpairedMillis = now;
     let signature = '';
     for (const node of this.#nodes) {
       const kind =
@@ -75,6 +86,7 @@ export class NodeFaults<N extends NodeView = Host> {
       if (kind !== undefined || impaired.has(node.machine))
         signature += `${node.name} ${kind} ${impaired.get(node.machine)},`;
       if (kind === undefined) continue;
+      if (kind !== 'network' || isolated.has(node.machine)) this.#unfitMillis.set(node.name, now);
       const previous = this.#faults.get(node.name);
       const continues = previous?.kind === kind && previous.lastMillis === this.#refreshedMillis;
       this.#faults.set(node.name, {
@@ -87,19 +99,25 @@ export class NodeFaults<N extends NodeView = Host> {
     this.#signature = signature;
     this.#refreshedMillis = now;
     const recoveredAt = ({ name }: N): number =>
-      Math.max(now - catchUpMillis, this.#faults.get(name)?.lastMillis ?? -Infinity);
+      Math.max(now - catchUpMillis, this.#unfitMillis.get(name) ?? -Infinity);
     const earliest = Math.min(...running.map(recoveredAt));
     this.#clientNodes = running.filter((node) => recoveredAt(node) === earliest);
   }
 
-  #impairedPathCounts(): ReadonlyMap<object, number> {
-    const counts = new Map<object, number>();
+  /** Counts the impaired paths of each host, and returns the hosts that have one to a host which is not a node. */
+  #impairedPaths() {
+    const [impaired, isolated] = [new Map<object, number>(), new Set<object>()];
+    let machines: ReadonlySet<object> | undefined;
     for (const path of this.#world.fabric.paths()) {
       if (!isImpaired(path)) continue;
       if (!path.isBlocked) this.#changes++;
-      for (const host of [path.from, path.to]) counts.set(host, (counts.get(host) ?? 0) + 1);
+      machines ??= new Set(this.#nodes.map(({ machine }) => machine));
+      for (const host of [path.from, path.to]) {
+        impaired.set(host, (impaired.get(host) ?? 0) + 1);
+        if (!machines.has(path.from) || !machines.has(path.to)) isolated.add(host);
+      }
     }
-    return counts;
+    return { impaired, isolated };
   }
 }
 

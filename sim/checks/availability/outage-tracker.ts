@@ -1,3 +1,4 @@
+import { must } from '../../../src/base/assert.ts';
 import { sum } from '../../../src/base/lists.ts';
 import { hasTrait } from '../../cluster/causes/table.ts';
 import type { Diagnosis, Measurement, Outage } from '../../cluster/service-report.ts';
@@ -13,6 +14,8 @@ export interface FailedRequest extends RequestFailure {
   readonly inRotation: readonly string[];
   /** Set if another request would have succeeded at the same time. */
   readonly isPartial?: boolean;
+  /** The node of the caller, if no endpoint responds to it although one does to another node. */
+  readonly cutOffNode?: string;
   /** In a real run, the result of a direct request to each endpoint, by its address. */
   readonly probeErrors?: ReadonlyMap<string, string | undefined>;
 }
@@ -48,6 +51,7 @@ interface Streak {
   readonly causes: Map<string, CauseCount>;
   mainCause?: CauseCount;
   failures: number;
+  lost: number;
   lastMillis: number;
   diagnosis: Diagnosis;
   isFull: boolean;
@@ -80,6 +84,9 @@ export class OutageTracker {
   #outagesOmitted = 0;
   #firstAnswerMillis: number | undefined;
   #streak: Streak | undefined;
+  /** The outages of single nodes' callers that have not ended, by node. Responses to other nodes do not end them. */
+  readonly #cutOff = new Map<string, Outage>();
+  #lost = 0;
   /** In an extended run, the successes since the last failure. */
   #uncounted: (readonly [sentMillis: number, count: number])[] | undefined;
   #series = { intervalMillis: seriesIntervalMillisMin, requests: [] as number[], failures: [] as number[] };
@@ -96,7 +103,40 @@ export class OutageTracker {
 
   /** When the full outage began that has not ended. */
   get outageSinceMillis(): number | undefined {
-    return this.#streak?.isFull === true ? this.#streak.first.sentMillis : undefined;
+    if (this.#streak?.isFull === true) return this.#streak.first.sentMillis;
+    return [...this.#cutOff.values()].at(-1)?.startMillis;
+  }
+
+  /** The nodes whose callers have an outage, which lasts until `reconnected` is called. */
+  get cutOffNodes(): readonly string[] {
+    return [...this.#cutOff.keys()];
+  }
+
+  /** Begins the outage of the callers on the request's `cutOffNode`, unless they have one. It counts no request. */
+  disconnected(request: FailedRequest): Outage {
+    const { sentMillis: startMillis, cutOffNode: node } = request;
+    const outage: Outage = this.#cutOff.get(must(node)) ?? {
+      ...this.#explainer.full(request),
+      extent: 'full',
+      node: node!,
+      startMillis,
+      endMillis: startMillis + this.#everyMillis,
+      failures: 0,
+      lost: 0,
+    };
+    this.#cutOff.set(node!, outage);
+    return outage;
+  }
+
+  reconnected(node: string, atMillis: number, isOngoing = false): void {
+    const outage = this.#cutOff.get(node);
+    if (outage === undefined) return;
+    this.#cutOff.delete(node);
+    this.#add({
+      ...outage,
+      endMillis: Math.max(outage.endMillis, atMillis),
+      ...(isOngoing && { ongoing: true }),
+    });
   }
 
   /** From now on, successes count only if a failure follows, so that waiting does not raise the availability. */
@@ -104,15 +144,21 @@ export class OutageTracker {
     this.#uncounted = [];
   }
 
-  /** Records the requests of one interval. `failure` stands for all `failures`. */
-  record(sentMillis: number, successes: number, failure: FailedRequest | undefined, failures: number): void {
+  /** Records the requests of one interval. `failure` stands for all `failures`, of which `lost` are lost. */
+  record(
+    sentMillis: number,
+    successes: number,
+    failure: FailedRequest | undefined,
+    failures: number,
+    lost = 0,
+  ): void {
     if (this.#share !== undefined && (this.hasAnswer || successes > 0)) {
       const wasInPeriod = this.#share.isInPeriod;
       this.#share.add(sentMillis, successes, failures);
       if (this.#share.isInPeriod !== wasInPeriod) this.#endStreak(false);
     }
     if (successes > 0) this.succeeded(sentMillis, successes);
-    if (failure !== undefined) this.failed(failure, failures);
+    if (failure !== undefined) this.failed(failure, failures, lost);
   }
 
   succeeded(sentMillis: number, count = 1): void {
@@ -125,11 +171,17 @@ export class OutageTracker {
   }
 
   /** Failures before the first answer are not counted, because the application is still being deployed. */
-  failed(request: FailedRequest, count = 1): void {
+  failed(request: FailedRequest, count = 1, lost = 0): void {
     if (this.#firstAnswerMillis === undefined) return;
     const { sentMillis, tried, inRotation, isPartial = false } = request;
     this.#countSuccesses();
     this.#count(sentMillis, count, count);
+    this.#lost += lost;
+    if (request.cutOffNode !== undefined && this.#streak?.isFull !== true) {
+      const outage = this.disconnected(request);
+      const counts = { failures: outage.failures + count, lost: outage.lost + lost };
+      return void this.#cutOff.set(request.cutOffNode, { ...outage, ...counts });
+    }
     const period = this.#share?.isInPeriod === true ? this.#share : undefined;
     if (period === undefined && (this.#streak?.first.isPartial === true) !== isPartial)
       this.#endStreak(false);
@@ -139,12 +191,14 @@ export class OutageTracker {
       consecutive: 0,
       causes: new Map(),
       failures: 0,
+      lost: 0,
       lastMillis: sentMillis,
       diagnosis: this.#explainer.partial(request),
       isFull: false,
       obstacleCheckedMillis: -Infinity,
     });
     streak.failures += count;
+    streak.lost += lost;
     if (!streak.isFull || period?.isFailing !== false) streak.lastMillis = sentMillis;
     if (this.#share !== undefined) this.#countCause(streak, request, count);
     if (!streak.isFull) {
@@ -158,10 +212,7 @@ export class OutageTracker {
         inRotation.every((address) => streak.failed.has(address)) ||
         streak.consecutive > 3 * inRotation.length + 3;
       streak.isFull = (!isPartial && haveAllFailed) || period?.isSignificant === true;
-      if (streak.isFull)
-        streak.diagnosis = this.#explainer.full(
-          streak.forwarded ?? streak.mainCause?.example ?? streak.first,
-        );
+      if (streak.isFull) this.#beginFull(streak);
     }
     // The first request may have gone to a pod that had just stopped, which does not explain a full outage.
     if (streak.isFull && streak.diagnosis.reason === 'unknown' && request.diagnosis !== undefined)
@@ -178,6 +229,14 @@ export class OutageTracker {
       streak.obstacle ??= this.#explainer.obstacle(streak.first.sentMillis);
     if (streak.diagnosis.reason === 'dependency') this.#trackConcurrent(streak, request);
     streak.obstacleCheckedMillis = sentMillis;
+  }
+
+  #beginFull(streak: Streak): void {
+    const { first, forwarded, mainCause } = streak;
+    streak.diagnosis = this.#explainer.full(forwarded ?? mainCause?.example ?? first);
+    // The proxies of some nodes learn of an outage a little before the others.
+    for (const [node, { startMillis }] of this.#cutOff)
+      if (first.sentMillis - startMillis < partialGapMillis) this.reconnected(node, first.sentMillis);
   }
 
   /** Gives a streak the cause of most of its failures, which under load is often not that of the first. */
@@ -205,22 +264,24 @@ export class OutageTracker {
       request.sentMillis + this.#everyMillis,
     ];
     const failures = Math.round((endMillis - startMillis) / this.#everyMillis);
-    streak.concurrent = { ...(concurrent ?? own), extent: 'full', startMillis, endMillis, failures };
+    streak.concurrent = { ...(concurrent ?? own), extent: 'full', startMillis, endMillis, failures, lost: 0 };
   }
 
   /** Ends the measurement. Returns undefined if the Service never answered. */
-  finish(): Measurement | undefined {
+  finish(nowMillis = 0): Measurement | undefined {
     if (this.#firstAnswerMillis === undefined) return undefined;
+    for (const node of this.cutOffNodes) this.reconnected(node, nowMillis, true);
     this.#endStreak(this.#streak?.consecutive !== 0 || this.#share?.isFailing !== false);
     // Without a failure, the remaining successes cannot raise the availability.
     if (sum(this.#series.failures) === 0) this.#countSuccesses();
     const series = this.#series;
     const [requests, failures] = [sum(series.requests), sum(series.failures)];
-    const outages = this.#outages;
+    const outages = this.#outages.toSorted((a, b) => a.startMillis - b.startMillis);
     return {
       firstAnswerMillis: this.#firstAnswerMillis,
       requests,
       failures,
+      lost: this.#lost,
       availability: (requests - failures) / requests,
       longestOutageMillis: Math.max(0, ...outages.map(fullMillisOf)),
       outages,
@@ -237,7 +298,7 @@ export class OutageTracker {
     const streak = this.#streak;
     if (streak === undefined) return;
     this.#streak = undefined;
-    const { first, failures, isFull } = streak;
+    const { first, failures, lost, isFull } = streak;
     const endMillis = streak.lastMillis + this.#everyMillis;
     const { diagnosis } = streak;
     const previous = this.#outages.findLast(
@@ -251,19 +312,24 @@ export class OutageTracker {
         ...previous,
         endMillis,
         failures: previous.failures + failures,
+        lost: previous.lost + lost,
       });
       return;
     }
-    this.#outages.push({
+    this.#add({
       extent: isFull ? 'full' : 'partial',
       startMillis: first.sentMillis,
       endMillis,
       failures,
+      lost,
       ...(isOngoing && isFull && { ongoing: true }),
       ...withObstacle(streak),
       ...(streak.concurrent && { concurrent: streak.concurrent }),
     });
-    if (this.#outages.length <= outagesMax) return;
+  }
+
+  #add(outage: Outage): void {
+    if (this.#outages.push(outage) <= outagesMax) return;
     const lengths = this.#outages.map(fullMillisOf);
     this.#outages.splice(lengths.lastIndexOf(Math.min(...lengths)), 1);
     this.#outagesOmitted++;

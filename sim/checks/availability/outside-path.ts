@@ -135,6 +135,10 @@ export class OutsidePath {
     return this.#urls[0];
   }
 
+  get controllerService(): Service | undefined {
+    return this.#controller?.service;
+  }
+
   get keptNodes(): readonly Host[] {
     const { now } = this.#evidence.network.world;
     return [...this.#keptUntil].filter(([, untilMillis]) => now < untilMillis).map(([node]) => node);

@@ -2,6 +2,7 @@
 
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
+import { boundsOf } from '../../../src/api/pods/rollout-bounds.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listOf } from '../../../src/base/text.ts';
@@ -23,6 +24,7 @@ import { secondsText } from '../../engine/core/seconds-text.ts';
 import { preStopMillisOf } from './container-incidents.ts';
 import type { NodeFault } from './node-faults.ts';
 import type { PodFailure } from './pod-failure.ts';
+import type { PodRecord } from './pod-history.ts';
 import type { PodEvidence } from './evidence.ts';
 import { pressureAdvice } from './resource-remedies.ts';
 
@@ -38,6 +40,9 @@ export interface Group {
 export interface Entrance {
   readonly via: Route;
   readonly delayMillis: number;
+  /** How long it takes to use a new endpoint. */
+  readonly registrationMillis?: number;
+  readonly hasRetries?: boolean;
   /** The port of the Service, if it is not the first. */
   readonly port?: number | string | undefined;
 }
@@ -176,7 +181,9 @@ function rolloutAdvice(workload: ApiObject, { spec }: Pod): Pick<Explanation, 'r
             'run at least 2 replicas where the application supports that, because a StatefulSet stops a pod before it replaces it',
         }
       : {};
-  const unavailable = isKind(workload, deployments) && workload.spec.strategy?.rollingUpdate?.maxUnavailable;
+  const unavailable = isKind(workload, deployments)
+    ? boundsOf(workload).maxUnavailable
+    : isKind(workload, daemonSets) && workload.spec.updateStrategy?.rollingUpdate?.maxUnavailable;
   const needsPort =
     isKind(workload, daemonSets) &&
     spec.containers.some(({ ports = [] }) => ports.some(({ hostPort }) => hostPort));
@@ -225,11 +232,17 @@ function explainNodeFailure({ pods, subject }: Group, faultText: string, evidenc
   return {
     reason,
     cause,
-    remedy:
-      room +
-      (details.hasSharedDisk ? ownDisks : `spread the replicas with a topologySpreadConstraint on ${key}`),
+    remedy: room + (details.hasSharedDisk ? ownDisks : spreadAdvice(pods[0]!, key)),
     details: { ...details, topologyKey: key },
   };
+}
+
+function spreadAdvice({ spec }: Pod, key: string): string {
+  const stated = spec.topologySpreadConstraints?.find(({ topologyKey }) => topologyKey === key);
+  if (stated === undefined) return `spread the replicas with a topologySpreadConstraint on ${key}`;
+  return stated.whenUnsatisfiable === 'DoNotSchedule'
+    ? `check the labelSelector, maxSkew and minDomains of the topologySpreadConstraint on ${key}, which allowed this placement`
+    : `set whenUnsatisfiable to DoNotSchedule in the topologySpreadConstraint on ${key}`;
 }
 
 function explainEviction({ pods, subject }: Group, evidence: PodEvidence): Explanation {
@@ -265,9 +278,9 @@ function explainEviction({ pods, subject }: Group, evidence: PodEvidence): Expla
   };
   const more = details.hasSharedDisk
     ? ownDisks
-    : `run at least 2 replicas where the application supports that, and ${protect}`;
+    : `run at least 2 replicas where the application supports that${budget?.spec.maxUnavailable === 1 ? '' : `, and ${protect}`}`;
   // A budget cannot allow less than one eviction at a time without blocking every drain.
-  const isProtected = budget !== undefined && isOne;
+  const isProtected = budget !== undefined && (isOne || budget.spec.maxUnavailable === 1);
   return {
     reason: 'eviction',
     cause: `${evicted}; ${allowed}`,
@@ -298,15 +311,37 @@ function sharesDisk(pod: Pod, { state }: PodEvidence): boolean {
   });
 }
 
-/** Explains a request that was sent to a pod `lagMillis` after its deletion was requested. */
+/** Explains a request that a deleted pod had accepted, and did not finish. */
+export function stoppedInFlight({ pod, deletedMillis = 0, exitedMillis = 0 }: PodRecord): Explanation {
+  const [{ name }, { terminationGracePeriodSeconds: stated = 30 }] = [pod.metadata, pod.spec];
+  const reason = 'request-in-flight';
+  return exitedMillis - deletedMillis >= 1000 * stated - propagationMillisMax
+    ? {
+        reason,
+        cause: `pod ${name} was killed with requests in flight, because they took longer than its grace period of ${stated} s`,
+        remedy:
+          'raise terminationGracePeriodSeconds above the preStop delay plus the time of the longest request',
+      }
+    : {
+        reason,
+        cause: `pod ${name} exited with requests in flight, ${secondsText(exitedMillis - deletedMillis, 1)} after its deletion`,
+        remedy: 'finish all open requests after SIGTERM, and state that time in `stop`',
+      };
+}
+
+/**
+ * Explains a request that was sent to a pod `lagMillis` after its deletion was requested. Returns undefined if the pod
+ * was still an endpoint only because the Service had no other.
+ */
 export function stoppedEarly(
   { metadata, spec }: Pod,
   lagMillis: number,
   { via, delayMillis }: Entrance,
-): Explanation {
+  hasFault: boolean,
+): Explanation | undefined {
   if (lagMillis > delayMillis + propagationMillisMax) {
     const cause = `pod ${metadata.name} was still in a node's endpoints ${secondsText(lagMillis, 1)} after its deletion, because updates from the control plane were delayed`;
-    return { reason: 'stale-endpoints', cause };
+    return hasFault ? { reason: 'stale-endpoints', cause } : undefined;
   }
   const reason = via === 'proxy' ? 'stopped-while-in-endpoints' : 'load-balancer-delay';
   const cause =

@@ -22,6 +22,9 @@ export interface PodRecord {
   /** When one of its containers, other than an init container, last started and last exited. */
   startedMillis?: number;
   exitedMillis?: number;
+  /** When it last became able to serve, and when a container last stopped being ready. */
+  upMillis?: number;
+  downMillis?: number;
   lastExit?: ContainerProcess;
 }
 
@@ -67,12 +70,14 @@ export class PodHistory {
       this.#update(observation.object, observation.change === 'DELETED', atMillis);
     } else if (observation.type === 'container-changed') {
       const { change } = observation;
-      const { podUid, container } = observation.process;
+      const { podUid, container, ready } = observation.process;
       const record = this.#records.get(podUid);
       if (record !== undefined && change === 'ended') record.lastExit = observation.process;
       if (record?.pod.spec.containers.some(({ name }) => name === container) !== true) return;
       if (change === 'started') record.startedMillis = atMillis;
       else if (change === 'ended') record.exitedMillis = atMillis;
+      if (change !== 'ended' && ready) record.upMillis = atMillis;
+      else if (change !== 'started') record.downMillis = atMillis;
     }
   }
 
@@ -88,6 +93,8 @@ export class PodHistory {
     );
     for (const key of after!)
       this.#byLabel.set(key, (this.#byLabel.get(key) ?? new Set<PodRecord>()).add(record));
+    if (record.upMillis !== undefined && isPodReady(pod) && !isPodReady(record.pod))
+      record.upMillis = atMillis;
     record.pod = pod;
     record.ip = pod.status?.podIP ?? record.ip;
     if (isPodReady(pod)) record.readyMillis ??= atMillis;

@@ -4,7 +4,7 @@ import { services } from '../../../src/client/resources.ts';
 import { type HttpRequest, type HttpResponse } from '../../../src/platform/http.ts';
 import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
-import { blame, type Diagnosis, type ServiceReport } from '../../cluster/service-report.ts';
+import { blame, type Diagnosis, type Measurement, type ServiceReport } from '../../cluster/service-report.ts';
 import type { RequestFailure } from '../../cluster/traffic/request-failures.ts';
 import { policyOf, type RequestPolicy } from '../../cluster/load/request-policy.ts';
 import { whyUnsettled } from '../operations/settled.ts';
@@ -12,6 +12,8 @@ import { plainGet, responseOf } from '../../cluster/traffic/requests.ts';
 import { connectionOf, delayed, type Connect, type FanOut } from '../../cluster/traffic/service-network.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Host } from '../../engine/host.ts';
+import { Callers, isNodeLocal } from './callers.ts';
+import { LostRequests } from './lost-requests.ts';
 import { EndpointLag } from './endpoint-lag.ts';
 import { backendsOf, listRoutes } from './ingress-backends.ts';
 import { causeOf, OutageTracker, type FailedRequest } from './outage-tracker.ts';
@@ -32,8 +34,10 @@ import {
   type ServiceTarget,
 } from './service-workload.ts';
 
-/** After this many successes in an unchanged cluster, beyond one for each endpoint, requests are only counted. */
+/** After this many successes in an unchanged cluster, beyond some for each endpoint and node, requests are only counted. */
 const steadyRequestsMin = 50;
+/** A failure is compared with requests from at most this many other nodes. */
+const otherNodesMax = 3;
 
 /** The last hop of a request. */
 interface Plan extends Entry {
@@ -57,8 +61,8 @@ interface Sibling {
 export const settleMillisMax = 10_000;
 
 /**
- * Sends requests to one Service, each from or through a healthy node chosen at random. As with kube-proxy, one endpoint is
- * selected, and a failed connection is not retried.
+ * Sends requests to one Service, each from the callers of a random node, or through one. As with kube-proxy, one endpoint
+ * is selected, and a failed connection is not retried.
  */
 export class ServiceClient {
   readonly everyMillis: number;
@@ -68,6 +72,8 @@ export class ServiceClient {
   readonly #context: Evidence;
   readonly #random: RandomStream;
   readonly #diagnosis: ServiceDiagnosis;
+  readonly #callers: Callers;
+  readonly #losses: LostRequests;
   readonly tracker: OutageTracker;
   /** Undefined for a client inside the cluster. */
   readonly path: OutsidePath | undefined;
@@ -97,11 +103,16 @@ export class ServiceClient {
     this.#policy = { ...policyOf(target, timeoutMillisOf(target)) };
     this.#context = context;
     this.#random = context.network.world.random.stream(`service/${targetLabel(target)}`);
-    this.#diagnosis = new ServiceDiagnosis(() => this.#service!, context, {
+    const entrance = {
       via,
       delayMillis,
+      registrationMillis: via === 'proxy' ? 0 : durationMillis(target.registration ?? delay),
+      hasRetries: this.#policy.retries > 0,
       port: target.port ?? target['main-port'],
-    });
+    };
+    this.#diagnosis = new ServiceDiagnosis(() => this.#service!, context, entrance);
+    this.#losses = new LostRequests(context, entrance);
+    this.#callers = new Callers(target, context);
     this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis, rate !== undefined);
     this.path = isOutside(target) ? new OutsidePath(target, context) : undefined;
     const client = {
@@ -124,21 +135,30 @@ export class ServiceClient {
       this.#successes = 0;
       this.#isSteady = false;
       this.#refresh();
+      this.#findCutOffNodes(nowMillis);
     }
     if (this.#isSteady) return this.tracker.succeeded(nowMillis);
     if (this.#service === undefined) return;
+    for (const name of this.tracker.cutOffNodes) {
+      const node = this.#callerNodes.find((one) => one.name === name);
+      if (node === undefined || this.#respondsTo(node, nowMillis)) this.tracker.reconnected(name, nowMillis);
+    }
     if (this.sender !== undefined && this.#isUp(nowMillis))
       return this.sender.send(nowMillis, this.everyMillis, this.#request);
     const plan = this.#plan(nowMillis);
     const failure = 'published' in plan ? this.#send(plan, plan.tried, false) : plan;
-    if (failure !== undefined)
-      return this.tracker.failed(this.#noted(this.#describe(plan, failure, nowMillis)));
+    if (failure !== undefined) {
+      const lost = this.#countLost([[plan, failure]], nowMillis);
+      return this.tracker.failed(this.#noted(this.#describe(plan, failure, nowMillis)), 1, lost);
+    }
+    this.#losses.succeeded();
     if (nowMillis >= this.#lag.currentFromMillis) this.#successes++;
     this.#isSteady =
       this.sender === undefined &&
       !this.path?.keptNodes.length &&
       !this.#isSplit &&
-      this.#successes > steadyRequestsMin + (plan as Plan).published.length;
+      this.tracker.cutOffNodes.length === 0 &&
+      this.#successes > steadyRequestsMin + (plan as Plan).published.length + 3 * this.#callerNodes.length;
     this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, nowMillis);
     this.tracker.succeeded(nowMillis);
   }
@@ -176,6 +196,84 @@ export class ServiceClient {
     return responseOf((done) => this.#timedSender.sendExtra(request, plan, done));
   }
 
+  /** Whether its measurement has begun, which with a rate is when the load has. */
+  get hasStarted(): boolean {
+    return (
+      this.tracker.hasAnswer && (this.#target.rate === undefined || this.sender!.startMillis !== undefined)
+    );
+  }
+
+  get #callerNodes(): readonly Host[] {
+    return this.#port?.ok === true
+      ? this.#callers.nodes(this.#service!, this.#port.value, this.#firstAnswerMillis)
+      : [];
+  }
+
+  /** Reports whether any endpoint would respond to the callers on a node. */
+  #respondsTo(node: Host, nowMillis: number): boolean {
+    const plan = this.#plan(nowMillis, true, undefined, node);
+    return 'published' in plan && this.#send(plan, plan.endpoints, true) === undefined;
+  }
+
+  /** Notices at once when a node has no local endpoint, because in a large cluster its next request comes late. */
+  #findCutOffNodes(nowMillis: number): void {
+    const [service, port] = [this.#service!, this.#port];
+    if (!this.tracker.hasAnswer || this.path !== undefined || port?.ok !== true || !isNodeLocal(service))
+      return;
+    for (const node of this.#callerNodes) {
+      if (
+        this.tracker.cutOffNodes.includes(node.name) ||
+        this.#callers.hasEndpoint(node, service, port.value)
+      )
+        continue;
+      const plan = this.#plan(nowMillis, true, undefined, node);
+      const failure = 'published' in plan ? this.#send(plan, plan.endpoints, true) : undefined;
+      const request = failure && this.#describe(plan, failure, nowMillis);
+      if (request?.cutOffNode !== undefined) this.tracker.disconnected(request);
+    }
+  }
+
+  /** Reports whether the callers on another node get a response. Those beside an endpoint are the most likely to. */
+  #respondsElsewhere({ host, published }: Plan): boolean {
+    const { network } = this.#context;
+    const serving = new Set(published.map(({ ip }) => network.containersAt(ip)[0]?.facts.node));
+    const { true: near = [], false: far = [] } = Object.groupBy(
+      this.#callerNodes.filter((node) => node !== host),
+      ({ name }) => String(serving.has(name)),
+    );
+    return [...near, ...far]
+      .slice(0, otherNodesMax)
+      .some((node) => this.#respondsTo(node, network.world.now));
+  }
+
+  #countLost(failures: Interval<Plan | RequestFailure>['failures'], sentMillis: number): number {
+    if (!this.tracker.hasAnswer) return 0;
+    const { path } = this;
+    const { faults } = this.#context;
+    const verdicts = new Map<string, boolean>();
+    return failures.filter(([plan, failure]) => {
+      // No fault breaks a route.
+      if (failure === path?.failure || path?.shares.some((share) => share.failure === failure)) return true;
+      const sent = 'published' in plan ? plan : undefined;
+      const tried = sent?.tried.map(({ ip }) => ip) ?? [];
+      const key = `${tried.join()} ${sent?.host.name} ${failure.isSilent} ${failure.isOfServer}`;
+      const isLost =
+        verdicts.get(key) ??
+        this.#losses.isLost(
+          sent?.service ?? this.#service!,
+          { ...failure, sentMillis, tried },
+          {
+            controller: path?.controllerService,
+            hasFaultyNode:
+              (path?.keptNodes.length ?? 0) > 0 ||
+              faults.since(sent?.host.name ?? '', sentMillis) !== undefined,
+          },
+        );
+      verdicts.set(key, isLost);
+      return isLost;
+    }).length;
+  }
+
   get #isSplit(): boolean {
     return (this.path?.shares.length ?? 0) > 1;
   }
@@ -202,7 +300,7 @@ export class ServiceClient {
 
   finish(): ServiceReport {
     const { state, network } = this.#context;
-    const report = serviceReportOf(this.#target, this.tracker, this.#port, () =>
+    const report = serviceReportOf(this.#target, this.tracker.finish(network.world.now), this.#port, () =>
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
     if (report.status !== 'measured') return report;
@@ -230,13 +328,20 @@ export class ServiceClient {
     // The tracker needs results in order, and has already counted those that were computed at once.
     const startMillis = this.sender === undefined ? this.#context.requests.agenda.now : sentMillis;
     if (successes > 0) this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, startMillis);
+    if (successes > 0) this.#losses.succeeded();
     if (failures.length === 0) return this.tracker.record(startMillis, successes, undefined, 0);
     const example = mostFrequent(failures);
     const failure = this.#describe(...example, startMillis);
     const others = failures.flatMap(([plan]) => ('published' in plan ? plan.tried.map(({ ip }) => ip) : []));
     const isPartial = failure.isPartial === true || successes > 0;
     const noted = this.#noted({ ...failure, isPartial, ...(!isPartial && { tried: [...new Set(others)] }) });
-    this.tracker.record(startMillis, successes, noted, failures.length);
+    this.tracker.record(
+      startMillis,
+      successes,
+      noted,
+      failures.length,
+      this.#countLost(failures, startMillis),
+    );
   }
 
   #refresh(): void {
@@ -322,7 +427,12 @@ export class ServiceClient {
   }
 
   /** Selects the sender and the endpoint of a request, or returns why it does not get that far. */
-  #plan(sentMillis: number, retries = false, share = this.path?.draw(this.#random)): Plan | RequestFailure {
+  #plan(
+    sentMillis: number,
+    retries = false,
+    share = this.path?.draw(this.#random),
+    from?: Host,
+  ): Plan | RequestFailure {
     const { network } = this.#context;
     const sibling = share && this.#siblings.get(share);
     const service = sibling?.service ?? this.#service!;
@@ -335,7 +445,7 @@ export class ServiceClient {
     const [port, lag] = [sibling?.port ?? this.#port.value, sibling?.lag ?? this.#lag];
     const published = network.endpoints.published(service, port);
     lag.update(published, sentMillis, this.#registrationMillisOf);
-    const node = this.#chooseNode(service, port, retries);
+    const node = from ?? this.#chooseNode(service, port, retries);
     if (node === undefined) return unsent(sentMillis);
     const entry: Entry | RequestFailure = this.path?.enter(node, service, retries) ?? {
       host: node,
@@ -348,8 +458,14 @@ export class ServiceClient {
     // But kube-proxy chooses at random, which under load makes queues longer.
     const isRandom =
       this.#target.rate !== undefined && this.#target.via !== 'ingress' && endpoints.length > 1;
-    const turn = isRandom ? this.#random.integer(endpoints.length) : sibling ? sibling.sent++ : this.#sent++;
-    const tried = network.triedFrom(service, endpoints, turn);
+    const turn = from
+      ? 0
+      : isRandom
+        ? this.#random.integer(endpoints.length)
+        : sibling
+          ? sibling.sent++
+          : this.#sent++;
+    const tried = endpoints.length === 0 ? [] : [endpoints[turn % endpoints.length]!];
     // A spread of `entry` would take a tenth of the time of a run under load.
     return {
       host: entry.host,
@@ -420,7 +536,12 @@ export class ServiceClient {
       return { ...unsent(sentMillis), ...this.path.explain(failure, sentMillis, isPartial), isPartial };
     }
     const { service, published, endpoints, tried } = plan;
+    // A pod that stops during a request says nothing about the others.
+    if (failure.isReset === true)
+      return { ...failure, sentMillis, tried: tried.map(({ ip }) => ip), inRotation: [], isPartial: true };
     const total = failure.isOfServer === true ? failure : this.#send(plan, endpoints, true);
+    const mayBeOfNode =
+      this.path === undefined && published.length > 0 && total !== undefined && !total.isOfServer;
     const isUnregistered = this.path !== undefined && endpoints.length === 0 && published.length > 0;
     // Topology hints restrict a node's rule to some of the endpoints.
     const inRotation =
@@ -435,38 +556,42 @@ export class ServiceClient {
       tried: tried.map(({ ip }) => ip),
       inRotation: [...new Set(inRotation.map(({ ip }) => ip))],
       isPartial: total === undefined,
+      ...(mayBeOfNode && this.#respondsElsewhere(plan) && { cutOffNode: plan.host.name }),
     };
   }
 
-  #chooseNode(
-    { spec: { clusterIP = 'None' } }: Service,
-    { port }: ServicePort,
-    retries: boolean,
-  ): Host | undefined {
-    const [faultless, kept = []] = [this.#context.faults.clientNodes(), this.path?.keptNodes];
+  #chooseNode(service: Service, servicePort: ServicePort, retries: boolean): Host | undefined {
+    const [{ clusterIP = 'None' }, { port }] = [service.spec, servicePort];
+    const [faultless, kept = []] = [this.#callerNodes, this.path?.keptNodes];
     const healthy = kept.length === 0 || retries ? faultless : [...new Set([...faultless, ...kept])];
     if (healthy.length === 0) return undefined;
     const start = this.#random.integer(healthy.length);
     if (clusterIP === 'None' || kept.includes(healthy[start]!)) return healthy[start];
-    // A proxy that has just started has no rules yet. With internalTrafficPolicy Local, only the nodes that
-    // have an endpoint are meant to use the Service.
+    // A proxy that has just started has no rules yet.
     for (let i = 0; i < healthy.length; i++) {
       const node = healthy[(start + i) % healthy.length]!;
-      const rule = node.serviceRules.find(clusterIP, port);
-      if (rule !== undefined && rule.hasOnlyRemoteEndpoints !== true) return node;
+      if (node.serviceRules.find(clusterIP, port) !== undefined) return node;
     }
     return healthy[start];
   }
 
   #endpointsAt(
     node: Host,
-    { spec: { clusterIP = 'None' } }: Service,
+    service: Service,
     { port }: ServicePort,
     nowMillis: number,
   ): readonly ProxyEndpoint[] {
+    const { clusterIP = 'None' } = service.spec;
     if (clusterIP === 'None') return this.#lag.view(nowMillis);
     const current = node.serviceRules.find(clusterIP, port)?.endpoints ?? [];
-    const stale = this.#lag.stale(nowMillis).filter(({ ip }) => !current.some((one) => one.ip === ip));
+    const isKnown = (address: string): boolean =>
+      !isNodeLocal(service) ||
+      this.#context.history
+        .selectedBy(service)
+        .some(({ ip, pod }) => ip === address && pod.spec.nodeName === node.name);
+    const stale = this.#lag
+      .stale(nowMillis)
+      .filter(({ ip }) => !current.some((one) => one.ip === ip) && isKnown(ip));
     return stale.length === 0 ? current : [...current, ...stale];
   }
 
@@ -485,12 +610,11 @@ export class ServiceClient {
 /** Ends a client's measurement. `port` is undefined if the Service never existed. */
 export function serviceReportOf(
   target: ServiceTarget,
-  tracker: OutageTracker,
+  measurement: Measurement | undefined,
   port: ReturnType<typeof testedPort> | undefined,
   explainSilence: () => Diagnosis,
 ): ServiceReport {
   const [service, role] = [targetLabel(target), target.role !== undefined && { role: target.role }];
-  const measurement = tracker.finish();
   if (measurement !== undefined) return { service, status: 'measured', ...measurement, ...role };
   if (port === undefined) return { service, status: 'never-answered', reason: 'it was not created', ...role };
   if (!port.ok) return { service, status: 'not-tested', reason: port.error, ...role };

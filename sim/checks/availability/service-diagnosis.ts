@@ -9,6 +9,7 @@ import { labelsText } from '../../cluster/input/scenario-scope.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import { isReallyReady, isReallyRunning } from '../../cluster/pod-problems.ts';
 import { culpritOf, type Diagnosis, type Explanation } from '../../cluster/service-report.ts';
+import { isNodeLocal } from './callers.ts';
 import type { FailedRequest, OutageExplainer } from './outage-tracker.ts';
 import {
   explainGroup,
@@ -16,6 +17,7 @@ import {
   namesShownMax,
   namesText,
   stoppedEarly,
+  stoppedInFlight,
   type Entrance,
   type Group,
 } from './pod-explanations.ts';
@@ -70,6 +72,8 @@ export class ServiceDiagnosis implements OutageExplainer {
     // A replacement may already have the address of the pod that the proxy meant.
     const holders = this.#records().filter(({ ip }) => ip !== undefined && tried.includes(ip));
     const record = holders.findLast(({ readyMillis }) => readyMillis !== undefined) ?? holders.at(-1);
+    if (request.isReset === true && record?.deletedMillis !== undefined)
+      return this.#diagnosis(stoppedInFlight(record), [record.pod]);
     if (this.#service().spec.publishNotReadyAddresses === true && tried.length > 0) {
       // After a reboot, the endpoints can have an address that the pod no longer has.
       const cause = `pod ${record?.pod.metadata.name ?? tried[0]} received requests while it was down, because the Service sets publishNotReadyAddresses`;
@@ -93,11 +97,21 @@ export class ServiceDiagnosis implements OutageExplainer {
       const cause = `${subject} stayed in the endpoints for a while after ${pod.spec.nodeName} ${faultTexts[failure.fault]}`;
       const remedy =
         'retry failed connections in clients, because Kubernetes needs time to detect a failed node';
-      return this.#diagnosis({ reason: 'node-failure', cause, remedy }, [pod]);
+      return this.#diagnosis(
+        { reason: 'node-failure', cause, ...(!this.#entrance.hasRetries && { remedy }) },
+        [pod],
+      );
     }
-    if (record.deletedMillis !== undefined && failure.type !== 'spot-reclaim')
-      return this.#diagnosis(stoppedEarly(pod, sentMillis - record.deletedMillis, this.#entrance), [pod]);
-    return this.#diagnosis(explainGroup({ failure, pods: [pod], subject }, this.#evidence), [pod]);
+    const early =
+      record.deletedMillis === undefined || failure.type === 'spot-reclaim'
+        ? undefined
+        : stoppedEarly(
+            pod,
+            sentMillis - record.deletedMillis,
+            this.#entrance,
+            this.#evidence.state.injected.hasAny,
+          );
+    return this.#diagnosis(early ?? explainGroup({ failure, pods: [pod], subject }, this.#evidence), [pod]);
   }
 
   /** `visited` has the dependencies through which the outage has been followed to this Service. */
@@ -129,14 +143,21 @@ export class ServiceDiagnosis implements OutageExplainer {
     const { state } = this.#evidence;
     if (state.byUid(this.#service().metadata.uid) === undefined)
       return this.#diagnosis({ reason: 'deletion', cause: 'the Service was deleted' }, []);
-    const candidates = this.#records().filter(
-      ({ pod, removedMillis = Infinity, exitedMillis = Infinity }) =>
-        Math.min(removedMillis, isPodTerminal(pod) ? exitedMillis : Infinity) >=
-        sentMillis - removedMillisMax,
-    );
+    if (request.isReset === true && quorum === undefined && request.tried.length > 0)
+      return this.partial(request);
+    const node = isNodeLocal(this.#service()) ? request.cutOffNode : undefined;
+    const candidates = this.#records()
+      .filter(({ pod }) => (node ?? pod.spec.nodeName) === pod.spec.nodeName)
+      .filter(
+        ({ pod, removedMillis = Infinity, exitedMillis = Infinity }) =>
+          Math.min(removedMillis, isPodTerminal(pod) ? exitedMillis : Infinity) >=
+          sentMillis - removedMillisMax,
+      );
     // A replacement that was still starting has not caused the outage.
     const served = candidates.filter(({ readyMillis = Infinity }) => readyMillis <= sentMillis);
     const recent = served.length > 0 ? served : candidates;
+    if (recent.length === 0 && node !== undefined)
+      return this.#diagnosis(noPodOnNode(this.#service(), node), []);
     if (recent.length === 0 || this.#service().spec.type === 'ExternalName')
       return this.#diagnosis({ reason: 'no-pods', cause: this.#noPodsText() }, []);
     const failures = recent.map((record) => this.#failureOf(record, sentMillis));
@@ -154,7 +175,7 @@ export class ServiceDiagnosis implements OutageExplainer {
       const subject =
         type === 'no-readiness-probe'
           ? `${pods.length === 1 ? 'a new pod' : 'new pods'} of ${namesText(pods.map((pod) => this.#workloadName(pod)))}`
-          : this.#subjectOf(pods, pods.length === replaced);
+          : this.#subjectOf(pods, pods.length === replaced && node === undefined);
       return [{ failure, pods, subject }];
     });
     // The pods that outlived a fault would have served, had a dependency, a probe or a limit not stopped them.
@@ -178,6 +199,9 @@ export class ServiceDiagnosis implements OutageExplainer {
       ...(main.reason === 'eviction' && starting > 0
         ? [`${starting === 1 ? '1 replacement was' : `${starting} replacements were`} running but not ready`]
         : []),
+      ...(node === undefined
+        ? []
+        : ['with internalTrafficPolicy Local, callers use only the pods on their node']),
     ].join('; ');
     const explanation = { ...main, cause };
     return this.#diagnosis(
@@ -357,6 +381,15 @@ function lostQuorum(trigger: Explanation, { error, quorum }: FailedRequest): Exp
     cause: `${error}: ${trigger.cause}`,
     ...(remedy !== undefined && { remedy }),
     details,
+  };
+}
+
+function noPodOnNode({ metadata }: Service, node: string): Explanation {
+  return {
+    reason: 'traffic-policy',
+    cause: `Service ${metadata.name} has internalTrafficPolicy Local, and no pod on ${node}`,
+    remedy: 'set internalTrafficPolicy to Cluster, or run a pod on every node that has callers',
+    details: { from: `Node ${node}` },
   };
 }
 

@@ -83,10 +83,10 @@ export function healthLines({ workloads = [], causes = [] }: ApplicationReport):
 }
 
 /** Describes an outage's extent and time, such as "down for 7.2 s at 5.0 s". */
-export function outageText({ extent, startMillis, endMillis, failures, ongoing }: Outage): string {
+export function outageText({ extent, startMillis, endMillis, failures, ongoing, node }: Outage): string {
   const [length, start] = [secondsText(endMillis - startMillis, 1), secondsText(startMillis, 1)];
   if (extent === 'full')
-    return `down for ${length} from ${start}${ongoing === true ? ' until the run ended' : ''}`;
+    return `down for ${length} from ${start}${node === undefined ? '' : ` for the callers on ${node}`}${ongoing === true ? ' until the run ended' : ''}`;
   return failures === 1
     ? `1 request failed at ${start}`
     : `${failures} requests failed in ${length} from ${start}`;

@@ -1,10 +1,19 @@
+import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
+import { nodes } from '../../../src/client/resources.ts';
+import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
-import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
+import {
+  durationMillis,
+  durationSchema,
+  labelsSchema,
+  objectSchema,
+  type Schema,
+} from '../../cluster/input/schema.ts';
 import { policyKeys, type RawPolicy } from '../../cluster/load/request-policy.ts';
 import { rateSchema, type Rate } from './client-rate.ts';
-import { serviceBounds, type ServiceBounds } from './service-bounds.ts';
+import { clientBoundsSchema, type Bounds } from '../metrics/bounds.ts';
 import { serviceRoles, type ServiceRole } from '../../cluster/service-report.ts';
 import { routes, type Route } from '../../cluster/traffic/network-policies.ts';
 import { defaults } from '../../cluster/defaults.ts';
@@ -35,10 +44,12 @@ export interface ServiceTarget extends RawPolicy {
   readonly registration?: string;
   /** How long the load balancer keeps using a node that has failed. Defaults to 0. */
   readonly 'health-check'?: string;
+  /** The labels of the nodes on which the callers run. Defaults to all nodes. */
+  readonly nodes?: Readonly<Record<string, string>>;
   /** The number of pods that must be up for any of them to respond. */
   readonly quorum?: number;
   /** Each of them replaces the bound with the same name in `expect.bounds`. */
-  readonly bounds?: ServiceBounds;
+  readonly bounds?: Bounds;
   /** Exempts the Service from `expect.bounds`. */
   readonly role?: ServiceRole;
   /** The port to use if neither `port` nor a route names one. It is not part of the target's label. */
@@ -50,6 +61,18 @@ export const outsideHost = 'outside';
 
 export function isOutside({ via = 'proxy' }: ServiceTarget): boolean {
   return via !== 'proxy';
+}
+
+/** Returns those of the `hosts` that have the labels of the client's `nodes`. */
+export function callerNodes<H extends { readonly name: string }>(
+  { nodes: matchLabels }: ServiceTarget,
+  hosts: readonly H[],
+  state: ClusterState,
+): readonly H[] {
+  if (matchLabels === undefined) return hosts;
+  return hosts.filter(({ name }) =>
+    matchesLabelSelector({ matchLabels }, state.get(nodes, undefined, name)?.metadata.labels),
+  );
 }
 
 const targetsMax = 200;
@@ -79,10 +102,9 @@ export const serviceWorkloadSchema: Schema = {
       delay: durationSchema,
       registration: durationSchema,
       'health-check': durationSchema,
+      nodes: labelsSchema,
       quorum: { type: 'integer', minimum: 1 },
-      bounds: objectSchema(
-        Object.fromEntries(Object.entries(serviceBounds).map(([name, { schema }]) => [name, schema])),
-      ),
+      bounds: clientBoundsSchema,
       role: { enum: serviceRoles },
       'main-port': { type: 'integer', minimum: 1 },
     },

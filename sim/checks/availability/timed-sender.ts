@@ -16,6 +16,7 @@ import type { Connect } from '../../cluster/traffic/service-network.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
+import { percentiles } from '../metrics/metric.ts';
 import type { ClientDemand } from './client-rate.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 import { LoadRecorder } from './load-series.ts';
@@ -46,8 +47,6 @@ export interface SenderClient<Route, Attempt> {
   connect(route: Route): Attempt;
   record(interval: Interval<Route>): void;
 }
-
-export const percentiles = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, 'p99.9': 0.999, max: 1 } as const;
 
 export class TimedSender<Route, Attempt = ReturnType<Connect>> {
   /** When it began to send at its rate. */

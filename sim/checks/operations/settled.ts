@@ -101,7 +101,7 @@ function* ownersWithLostPods(state: ClusterState): Iterable<ApiObject> {
 }
 
 /** Yields the workloads whose controllers have yet to create pods of the current template. */
-function* rollingWorkloads(state: ClusterState): Iterable<ApiObject> {
+export function* rollingWorkloads(state: ClusterState): Iterable<ApiObject> {
   yield* state
     .list(deployments)
     .filter(

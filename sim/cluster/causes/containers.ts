@@ -5,13 +5,11 @@ export const containerCauses = {
     ...simulatedError,
     field: 'container',
     patch: 'container',
-    traits: ['avoidable'],
     text: 'A new pod received requests while it was starting. Without a readiness probe, a container is ready as soon as it runs.',
   },
   'shallow-readiness-probe': {
     ...simulatedError,
     field: 'container.readinessProbe',
-    traits: ['avoidable'],
     text: 'A pod received requests while it was warming up, because a TCP readiness probe passes as soon as the port is open.',
   },
   'probe-port': {
@@ -66,7 +64,7 @@ export const containerCauses = {
     field: 'pod.terminationGracePeriodSeconds',
     patch: 'container',
     details: ['container', 'neededMillis'],
-    traits: ['incidental', 'avoidable'],
+    traits: ['incidental'],
     text: 'The grace period ended while a container was still shutting down or receiving requests. The preStop hook counts towards that period.',
   },
   'container-exit': {
@@ -97,7 +95,6 @@ export const containerCauses = {
     field: 'container',
     patch: 'container',
     details: ['container', 'assumed'],
-    traits: ['avoidable'],
     restsOn: 'depends-on',
     text: 'A container stopped while another container of its pod still called it. Only a native sidecar stops after the others.',
   },

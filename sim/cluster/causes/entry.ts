@@ -4,8 +4,6 @@ import type { DetailKey } from './details.ts';
 export type Basis = 'simulated' | 'inferred' | 'static';
 
 export type Trait =
-  /** Requests fail although no host or container has, so they count towards `lost-requests`. */
-  | 'avoidable'
   /** A replacement pod would not repair it. */
   | 'broken-route'
   /** It would turn any loss of a pod into an outage, so it is reported instead of that loss. */

@@ -94,13 +94,11 @@ export const operationCauses = {
   'selector-change': {
     ...simulatedError,
     field: 'spec.selector',
-    traits: ['avoidable'],
     text: 'The new selector of a Service dropped the running pods before a pod of the new version was ready.',
   },
   'port-change': {
     ...simulatedError,
     field: 'spec.ports',
-    traits: ['avoidable'],
     text: 'The new `targetPort` of a Service took effect at once, while the running pods still served the old one.',
   },
   'scaled-to-zero': {

@@ -162,6 +162,13 @@ export function mainContainerOf({ metadata = {}, spec: { containers } }: PodLike
   return names.flatMap((name) => containers.filter((one) => one.name === name))[0] ?? containers[0];
 }
 
+/** Returns the parts of a behaviour that can have an onset. */
+export function periodsOf({ exit, fail = {}, cpu, memory, uses = {} }: Behaviour): readonly Onset[] {
+  return [exit, ...Object.values(fail), cpu, memory, ...Object.values(uses)]
+    .flat()
+    .filter((one) => typeof one === 'object') as readonly Onset[];
+}
+
 /** Merges the entries that apply to a container by key. */
 export function findBehaviour(
   behaviours: readonly Behaviour[],

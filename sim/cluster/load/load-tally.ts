@@ -38,7 +38,7 @@ export class LoadTally {
   wasReset = false;
   readonly #pending = new Set<PendingRequest>();
   readonly #latencies: number[] = [];
-  #slowestMillis = 0;
+  #slowest = { sentAtMillis: 0, millis: 0 };
 
   constructor(name: string, isWriter: boolean, untilMillis: number) {
     this.name = name;
@@ -56,16 +56,18 @@ export class LoadTally {
     this.counts[result]++;
     this.#pending.delete(request);
     this.#latencies.push(millis);
-    this.#slowestMillis = Math.max(this.#slowestMillis, millis);
+    if (millis > this.#slowest.millis) this.#slowest = { sentAtMillis: request.sentAtMillis, millis };
   }
 
   isActive(nowMillis: number): boolean {
     return nowMillis < this.untilMillis || this.#oldestPending() !== undefined;
   }
 
-  /** Returns the longest time that any request has waited so far. */
-  longestWaitMillis(nowMillis: number): number {
-    return Math.max(this.#slowestMillis, nowMillis - (this.#oldestPending()?.sentAtMillis ?? nowMillis));
+  /** Returns the request that has waited longest so far. */
+  slowest(nowMillis: number): { readonly sentAtMillis: number; readonly millis: number } {
+    const { sentAtMillis = nowMillis } = this.#oldestPending() ?? {};
+    const millis = nowMillis - sentAtMillis;
+    return millis > this.#slowest.millis ? { sentAtMillis, millis } : this.#slowest;
   }
 
   report(): ApiLoadReport {

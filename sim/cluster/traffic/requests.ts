@@ -220,7 +220,7 @@ export class Requests {
       proceed: () => this.#serve(connection, attempt, finish),
       reset: () => {
         const { hasPower } = this.#calls.network.world.host(server.facts.node);
-        if (hasPower) respond({ error: `connection reset by ${server.ip}` });
+        if (hasPower) respond({ error: `connection reset by ${server.ip}`, isReset: true });
       },
     };
     if (!pool.accept(request)) respond(server.load!.failure('rejected requests with a full queue'));

@@ -101,7 +101,7 @@ export function connectionOf(send: (fanOut: FanOut) => RequestFailure | undefine
   return send({ retries: false, serve }) ?? connection;
 }
 
-/** The number of a headless Service's addresses that one request tries, as resolvers' callers do. */
+/** The number of a headless Service's addresses that one call of a dependency tries, as the clients of databases do. */
 const addressesTriedMax = 3;
 const denialsCachedMax = 100_000;
 
@@ -138,6 +138,11 @@ export class ServiceNetwork {
   get isRandom(): boolean {
     for (const disk of this.#disks) if (mayFail(disk) || isSlow(disk, this.world.now)) return true;
     return this.state.podNetwork.active.size + this.state.fullClaims.size > 0;
+  }
+
+  hasFaultyDisk(node: string): boolean {
+    const disk = this.world.hosts.find(({ name }) => name === node)?.disk;
+    return disk !== undefined && (mayFail(disk) || isSlow(disk, this.world.now));
   }
 
   objectChanged(object: ApiObject, isDeleted: boolean): void {
@@ -237,7 +242,6 @@ export class ServiceNetwork {
     const delayMillis = hostsMillis + podsMillis;
     // A pod that declares no port is assumed to serve the Service, unless other pods of the Service declare it.
     const isUndeclared =
-      this.infers &&
       (server.container.ports ?? server.container.readinessProbe ?? server.behaviour?.port) === undefined;
     const stray = isUndeclared ? this.#strayFailure(request.service, pod, port) : undefined;
     if (stray !== undefined) return stray;

@@ -9,15 +9,19 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
 import { services } from '../../../src/client/resources.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import type { PodEvidence } from '../../checks/availability/evidence.ts';
+import { isNodeLocal } from '../../checks/availability/callers.ts';
+import { LostRequests } from '../../checks/availability/lost-requests.ts';
 import { OutageTracker, type FailedRequest } from '../../checks/availability/outage-tracker.ts';
 import type { ClientDemand } from '../../checks/availability/client-rate.ts';
 import { serviceReportOf, settleMillisMax, unsent } from '../../checks/availability/service-client.ts';
 import { ServiceDiagnosis } from '../../checks/availability/service-diagnosis.ts';
 import {
+  callerNodes,
   everyMillisOf,
   isOutside,
   targetLabel,
@@ -26,7 +30,7 @@ import {
   type ServiceTarget,
 } from '../../checks/availability/service-workload.ts';
 import { TimedSender, type Carrier, type Interval } from '../../checks/availability/timed-sender.ts';
-import { whyUnsettled } from '../../checks/operations/settled.ts';
+import { isServing, whyUnsettled } from '../../checks/operations/settled.ts';
 import { policyOf } from '../../cluster/load/request-policy.ts';
 import { blame, type ServiceReport } from '../../cluster/service-report.ts';
 import type { EndpointIndex } from '../../cluster/traffic/endpoint-index.ts';
@@ -65,6 +69,9 @@ export class LiveServiceClient {
   readonly #target: ServiceTarget;
   readonly #surroundings: ClientSurroundings;
   readonly #diagnosis: ServiceDiagnosis;
+  readonly #losses: LostRequests;
+  /** When a request from each node last got a response, by the time at which it was sent. */
+  readonly #answeredMillis = new Map<Sender, number>();
   readonly #route: OutsideRoute | undefined;
   readonly #sender: TimedSender<Sender, Attempt>;
   /** Before a rate begins, it finds out with free requests when the Service responds. */
@@ -80,11 +87,17 @@ export class LiveServiceClient {
   #sent = 0;
 
   constructor(target: ServiceTarget, surroundings: ClientSurroundings, rate: ClientDemand | undefined) {
-    const { evidence, clientNodes, hasCost } = surroundings;
-    const entrance = { via: target.via ?? 'proxy', delayMillis: 0, port: target.port ?? target['main-port'] };
+    const { evidence, hasCost } = surroundings;
+    const entrance = {
+      via: target.via ?? 'proxy',
+      delayMillis: 0,
+      hasRetries: (target.retries ?? 0) > 0,
+      port: target.port ?? target['main-port'],
+    };
     this.#target = target;
     this.#surroundings = surroundings;
     this.#diagnosis = new ServiceDiagnosis(() => this.#service!, evidence, entrance);
+    this.#losses = new LostRequests(evidence, entrance, true);
     this.tracker = new OutageTracker(everyMillisOf(target), this.#diagnosis, rate !== undefined);
     this.#route = isOutside(target) ? new OutsideRoute(target, evidence.state) : undefined;
     const random = surroundings.random.stream(`service/${targetLabel(target)}`);
@@ -104,8 +117,8 @@ export class LiveServiceClient {
     const clientWith = (headers: Readonly<Record<string, string>>) => ({
       policy: policyOf(target, timeoutMillisOf(target)),
       random,
-      plan: () => clientNodes()[this.#sent++ % clientNodes().length],
-      connect: (node: Sender) => this.#send(node, headers),
+      plan: () => this.#callers[this.#sent++ % this.#callers.length],
+      connect: (node: Sender) => this.#attempt(node, headers),
       record: (interval: Interval<Sender>) => this.#record(interval),
     });
     this.#sender = new TimedSender(carrier, clientWith({}), rate);
@@ -129,6 +142,11 @@ export class LiveServiceClient {
     (isUp ? this.#sender : this.#scout).send(nowMillis, everyMillisOf(this.#target), plainGet);
   }
 
+  get #callers(): readonly ClusterHost[] {
+    const { clientNodes, evidence } = this.#surroundings;
+    return callerNodes(this.#target, clientNodes(), evidence.state);
+  }
+
   extend(): void {
     this.tracker.extend();
     this.#sender.extend();
@@ -138,7 +156,7 @@ export class LiveServiceClient {
   async finish(): Promise<ServiceReport> {
     const { state, network } = this.#surroundings.evidence;
     while (this.#pending.size > 0) await Promise.all(this.#pending);
-    const report = serviceReportOf(this.#target, this.tracker, this.#port, () =>
+    const report = serviceReportOf(this.#target, this.tracker.finish(network.world.now), this.#port, () =>
       this.#diagnosis.neverAnswered(this.#lastFailure),
     );
     if (report.status !== 'measured') return report;
@@ -158,12 +176,48 @@ export class LiveServiceClient {
 
   #record({ startMillis, successes, failures }: Interval<Sender>): void {
     if (successes > 0) this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, startMillis);
-    const healthy = this.#surroundings.clientNodes();
-    const counted = failures.filter(([node]) => this.#route || node === undefined || healthy.includes(node));
+    const callers = this.#callers;
+    for (const name of this.tracker.cutOffNodes) {
+      const node = callers.find((one) => one.name === name);
+      const isBack = node === undefined || (this.#answeredMillis.get(node) ?? -1) >= startMillis;
+      if (isBack) this.tracker.reconnected(name, startMillis);
+    }
+    if (successes > 0) this.#losses.succeeded();
+    const counted = failures.filter(([node]) => this.#route || node === undefined || callers.includes(node));
     if (counted.length === 0) return this.tracker.record(startMillis, successes, undefined, 0);
-    const failure = counted[0]![1] as FailedRequest;
-    this.#lastFailure = { ...failure, sentMillis: startMillis, ...(successes > 0 && { isPartial: true }) };
-    this.tracker.record(startMillis, successes, this.#lastFailure, counted.length);
+    const [node, failure] = counted[0]! as readonly [Sender, FailedRequest];
+    this.#lastFailure = {
+      ...failure,
+      sentMillis: startMillis,
+      ...(successes > 0 && { isPartial: true }),
+      ...(node !== undefined && this.#isCutOff(node, failure, startMillis) && { cutOffNode: node.name }),
+    };
+    const lost = counted.filter(([, one]) =>
+      this.#losses.isLost(this.#service!, one as FailedRequest),
+    ).length;
+    this.tracker.record(startMillis, successes, this.#lastFailure, counted.length, lost);
+  }
+
+  /** Reports whether no endpoint responds to a node, although another node has got a response in the same round. */
+  #isCutOff(node: ClusterHost, { isPartial, probeErrors }: FailedRequest, sentMillis: number): boolean {
+    const { evidence, endpoints } = this.#surroundings;
+    const isLocalPod = (pod: Pod): boolean =>
+      pod.spec.nodeName === node.name && isServing(pod, evidence.state);
+    const hasNone = isNodeLocal(this.#service!)
+      ? !endpoints.members(this.#service!).some(isLocalPod)
+      : probeErrors !== undefined && isPartial !== true;
+    const roundMillis = this.#callers.length * everyMillisOf(this.#target);
+    const hasOthers = [...this.#answeredMillis].some(
+      ([other, millis]) => other !== node && millis > sentMillis - roundMillis,
+    );
+    return this.#route === undefined && hasNone && hasOthers;
+  }
+
+  async #attempt(node: Sender, more: Readonly<Record<string, string>>): Attempt {
+    const sentMillis = this.#surroundings.evidence.network.world.now;
+    const failure = await this.#send(node, more);
+    if (failure === undefined) this.#answeredMillis.set(node, sentMillis);
+    return failure;
   }
 
   async #send(node: Sender, more: Readonly<Record<string, string>>): Attempt {

@@ -49,6 +49,7 @@ export class LiveServices implements Checker {
       state: bus.state,
       history: this.#history,
       faults,
+      behaviours: scenario.cluster.behaviours,
       network,
       calls: { check: () => undefined },
     };

@@ -23,6 +23,8 @@ export async function runExperiment(
 ): Promise<boolean> {
   const { title, effect } = experiment;
   const victims = choose(experiment.pods, title, context);
+  const isLasting = effect.type !== 'pod-kill' && effect.type !== 'container-kill';
+  context.state.injected.add([...uidsOf(victims)], context.world.now + (isLasting ? durationMillis : 0));
   switch (effect.type) {
     case 'pod-kill': {
       const options = {

@@ -59,7 +59,12 @@ function chooseVictims(value: KillContainers, context: OperatorContext): readonl
     )
     .filter((containers) => containers.length > 0);
   if (running.length === 0) throw noPodError(selector);
-  return sampleOf(running, selector.count, stepRandom('kill-containers', value, context)).flat();
+  const victims = sampleOf(running, selector.count, stepRandom('kill-containers', value, context)).flat();
+  state.injected.add(
+    victims.map(({ podUid }) => podUid),
+    context.world.now,
+  );
+  return victims;
 }
 
 export function killSimulatedContainers(victims: readonly ContainerProcess[], world: World): void {

@@ -44,6 +44,10 @@ export const reclaim: PortableAction<Reclaim> = {
     const victims = placedPods(state).filter(({ spec }) => names.includes(spec.nodeName ?? ''));
     const remaining = (): readonly Pod[] =>
       victims.filter(({ metadata }) => state.byUid(metadata.uid) !== undefined);
+    state.injected.add(
+      victims.map(({ metadata }) => metadata.uid),
+      context.world.now,
+    );
     const noticeSeconds = Math.floor(durationMillis(notice) / 1000);
     if (noticeSeconds > 0) {
       for (const pod of victims.filter(isEvictable)) {

@@ -55,6 +55,10 @@ export const takeDown: PortableAction<TakeDown> = {
       throw new ScenarioError(
         `no workload with replicas serves Service ${name}; wait for its pods with \`when: {settled: true}\``,
       );
+    state.injected.add(
+      backends.map(({ metadata }) => metadata.uid),
+      context.world.now,
+    );
     for (const workload of workloads) await scaleWorkload(workload, 0, context);
     context.record('scale', []);
     const dependents = new Set<string>();

@@ -11,7 +11,7 @@ import {
 } from '../../../src/scheduler/loading/modules.ts';
 import type { Action } from '../actions/action.ts';
 import { actions } from '../action-registry.ts';
-import { bounds } from '../../checks/checkers/bounds.ts';
+import { metricNames } from '../../checks/metrics/metric.ts';
 import { checkers } from '../../checks/checkers/registry.ts';
 import type { Checker } from '../../cluster/observations.ts';
 import { workloads } from '../workloads/registry.ts';
@@ -31,7 +31,8 @@ type Kind = (typeof kinds)[number];
 /** The names that a scenario or its report already uses for something else. */
 const reservedNames: Readonly<Record<Kind, readonly string[]>> = {
   checkers: [
-    ...Object.keys({ ...checkers, ...bounds }),
+    ...Object.keys(checkers),
+    ...metricNames,
     ...'assertion crash determinism extension liveness policy scenario'.split(' '),
   ],
   actions: [...actions.map(({ name }) => name), ...'at when within as else wait timeout'.split(' ')],

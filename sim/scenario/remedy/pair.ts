@@ -5,7 +5,7 @@
  * and the second run violates nothing.
  */
 
-import { neverAnsweredName } from '../../checks/availability/service-bounds.ts';
+import { neverAnsweredName } from '../../checks/metrics/check-bounds.ts';
 import { notCompleteText, notStartedText } from '../effects.ts';
 import type { SimulationReport } from '../report.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { OutageTracker, type OutageExplainer } from '../../../sim/checks/availability/outage-tracker.ts';
-import { boundCheckers } from '../../../sim/checks/checkers/bounds.ts';
+import { checkBounds, scenarioLimits } from '../../../sim/checks/metrics/check-bounds.ts';
+import { RunMeters } from '../../../sim/checks/metrics/run-meters.ts';
 import { attachedRules } from '../../../sim/checks/availability/gateway-listeners.ts';
 import { bestRules } from '../../../sim/checks/availability/route-rules.ts';
 import type { Measurement } from '../../../sim/cluster/service-report.ts';
@@ -9,7 +10,6 @@ import { tallyLines, tallyServices } from '../../../sim/checks/availability/serv
 import { serviceLines } from '../../../sim/checks/availability/service-text.ts';
 import { testedPort } from '../../../sim/checks/availability/service-workload.ts';
 import { validateServiceWorkload } from '../../../sim/scenario/validate-service-workload.ts';
-import { ObservationBus, type Checker } from '../../../sim/cluster/observations.ts';
 import type { Workloads } from '../../../sim/scenario/workloads/registry.ts';
 
 const explainer: OutageExplainer = {
@@ -129,7 +129,7 @@ describe('the measurement of a client with a rate', () => {
 
   it('has a full outage while most requests fail, despite a short recovery', () => {
     expect(measureRate([10, 5], [20, 5, 45], [2, 50], [8, 5, 45], [3, 5]).outages).toEqual([
-      { ...overload('full'), extent: 'full', startMillis: 1000, endMillis: 4000, failures: 1260 },
+      { ...overload('full'), extent: 'full', startMillis: 1000, endMillis: 4000, failures: 1260, lost: 0 },
     ]);
     expect(measureRate([10, 5], [20, 5, 45]).outages).toMatchObject([{ extent: 'full', ongoing: true }]);
   });
@@ -148,18 +148,19 @@ describe('the measurement of a client with a rate', () => {
 });
 
 describe('bounds on Services', () => {
-  const longestOutageBound = (millis) => boundCheckers({ 'longest-outage': `${millis}ms` })[0];
-  const availabilityBound = (share) => boundCheckers({ availability: `${100 * share}%` })[0];
+  const longestOutageBound = (millis) =>
+    scenarioLimits({ 'longest-outage': `${millis}ms` }, [{ name: 'web' }]);
+  const availabilityBound = (share) => scenarioLimits({ availability: `${100 * share}%` }, [{ name: 'web' }]);
 
-  function messagesOf(bound: Checker, requests: string): readonly string[] {
-    const bus = new ObservationBus(() => 0, [bound]);
+  function messagesOf(limits, requests: string): readonly string[] {
     const measurement = measure(requests);
     const outcome =
       measurement === undefined
         ? ({ status: 'never-answered', reason: 'no pods' } as const)
         : ({ status: 'measured', ...measurement } as const);
-    bus.emit({ type: 'services-measured', services: [{ service: 'default/web', ...outcome }] });
-    return bus.finish().map(({ message }) => message);
+    const run = { services: [{ service: 'default/web', ...outcome }], nowMillis: 0, hasEndedEarly: false };
+    const { readings } = new RunMeters().measure({ ...run, raft: 'none' });
+    return checkBounds(limits, readings, run).violations.map(({ message }) => message);
   }
 
   it('limit full outages only', () => {
@@ -182,9 +183,9 @@ describe('bounds on Services', () => {
     [{}, [{ availability: '99%' }], 1],
     [{}, [undefined, { availability: '99%' }], 0],
   ])("are replaced by a client's own: %j %j", (shared, own, count) => {
-    const [bound] = boundCheckers(
+    const bound = scenarioLimits(
       shared,
-      own.map((bounds) => ({ name: 'web', bounds })),
+      own.map((bounds, i) => ({ name: i === 0 ? 'web' : 'db', bounds })),
     );
     expect(messagesOf(bound, '.a..')).toHaveLength(count);
   });

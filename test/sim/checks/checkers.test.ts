@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { index, memberId, noMember, term, type Entry } from '../../../src/raft/types.ts';
-import { boundCheckers, type Bounds } from '../../../sim/checks/checkers/bounds.ts';
 import { DurableBeforeAck } from '../../../sim/checks/checkers/durable-before-ack.ts';
 import { ElectionSafety } from '../../../sim/checks/checkers/election-safety.ts';
 import { HashKvEqual } from '../../../sim/checks/checkers/hash-kv-equal.ts';
@@ -41,41 +40,6 @@ const hashes = (member: typeof a, at: number, hash: string): Fact => ({
   index: index(at),
   hash,
   revision: at,
-});
-
-describe('bounds', () => {
-  const check = (bound: Bounds, ...facts: (Fact | number)[]): string | undefined =>
-    firstViolation(boundCheckers(bound)[0]!, facts);
-
-  it('store-lists: limits the lists within ten seconds', () => {
-    const lists: Fact = { type: 'store-listed', server: 'server-1' };
-    expect(check({ 'store-lists': 2 }, { ...lists }, { ...lists }, 10_001, { ...lists })).toBeUndefined();
-    expect(check({ 'store-lists': 2 }, { ...lists }, { ...lists }, 9_999, { ...lists })).toBe(
-      'API servers listed from the store 3 times within 10 s; the limit is 2',
-    );
-  });
-
-  it('leader-changes: limits the elections after the first', () => {
-    expect(check({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2))).toBeUndefined();
-    expect(check({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2), leads(a, 3))).toContain(
-      'leader change 2',
-    );
-  });
-
-  it('leader-changes: counts a leader that steps down without a successor', () => {
-    const follows = (member: typeof a) => ({ ...leads(member, 1), role: 'follower' }) as Fact;
-    expect(check({ 'leader-changes': 0 }, leads(a, 1), follows(b))).toBeUndefined();
-    expect(check({ 'leader-changes': 0 }, leads(a, 1), follows(a))).toContain('no member succeeded it');
-    expect(check({ 'leader-changes': 1 }, leads(a, 1), follows(a), leads(b, 2))).toBeUndefined();
-  });
-
-  it('write-gap: limits the time between acknowledged writes', () => {
-    const wrote = (): Fact => ({ type: 'client-return', client: 'c', outcome: { type: 'put', revision: 2 } });
-    expect(check({ 'write-gap': '1s' }, 5000, wrote(), 5900, wrote(), 6800, wrote())).toBeUndefined();
-    expect(check({ 'write-gap': '1s' }, 5000, wrote(), 6001, wrote())).toContain(
-      'no write was acknowledged for 1001 ms, since 5.000 s',
-    );
-  });
 });
 
 describe('raft checkers', () => {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 
-import { MetricDistributions } from '../../../sim/scenario/metrics/distribution.ts';
-import { serviceMetrics } from '../../../sim/scenario/metrics/service-metrics.ts';
+import { MetricDistributions } from '../../../sim/checks/metrics/distribution.ts';
+import { serviceMetrics } from '../../../sim/checks/metrics/service-metrics.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { stepNeedsOf, withDependents } from '../../../sim/scenario/recording/step-needs.ts';
 import { simulate, simulateTwice } from '../../../sim/scenario/simulation.ts';

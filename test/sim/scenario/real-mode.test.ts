@@ -109,7 +109,6 @@ describe('validation of real mode', () => {
       [{ behaviour: { memory: '1Mi' } }, 'behaviours[0].memory is only available in simulation'],
       [{ behaviour: { cpu: [{ use: 1, shared: true }] } }, 'cpu[0].shared is only available in simulation'],
       [{ behaviour: { 'depends-on': [{ dns: true }] } }, 'depends-on[0].dns is only available in simulation'],
-      [{ bounds: { 'lost-requests': 0 } }, 'lost-requests needs simulation'],
     ])('rejects %j', (parts, message) => {
       expect(errorsWith(parts)).toEqual([expect.stringContaining(message)]);
     });

@@ -1,6 +1,6 @@
 /** The statistics, tables and figures of a sweep of scenarios. Every run counts, whatever its outcome. */
 
-import { baseNameOf, describeMetric, metricNames } from '../../../../sim/scenario/metrics/metric.ts';
+import { baseNameOf, describeMetric, metricNames } from '../../../../sim/checks/metrics/metric.ts';
 import { suggestion } from '../../../../src/base/nearest.ts';
 import type { Row } from '../../report/csv.ts';
 import type { ShownMetric } from '../../report/figure.ts';
@@ -30,6 +30,8 @@ export interface ScenarioGroup {
     readonly violated: readonly string[];
     readonly traceHash: string;
     readonly metrics: Readonly<Record<string, number>>;
+    /** The metrics that are not whole, which no statistic includes. */
+    readonly cutShort: readonly string[];
   }[];
 }
 
@@ -38,6 +40,8 @@ interface GroupStatistics extends Omit<ScenarioGroup, 'runs'> {
   /** The number of runs with each outcome. */
   readonly outcomes: Readonly<Record<string, number>>;
   readonly means: readonly MetricSummary[];
+  /** By metric, the number of runs in which it was cut short. */
+  readonly cutShort: Readonly<Record<string, number>>;
 }
 
 interface MetricSummary extends Estimate {
@@ -46,7 +50,7 @@ interface MetricSummary extends Estimate {
   readonly min: number;
   readonly median: number;
   readonly max: number;
-  /** The number of seeds for which the metric has no value. */
+  /** The number of seeds for which the metric has no whole value. */
   readonly excludedSeeds: number;
 }
 
@@ -84,9 +88,9 @@ export function writeScenarioReport(
       means.map((mean) => ({ ...columns[i]!, outcome, ...mean })),
     ),
     runs: groups.flatMap(({ runs }, i) =>
-      runs.map(({ seed, outcome, violated, traceHash, metrics: values }) => ({
+      runs.map(({ seed, outcome, violated, traceHash, metrics: values, cutShort }) => ({
         columns: { ...columns[i]!, seed, outcome },
-        details: { violated: violated.join(' '), traceHash },
+        details: { violated: violated.join(' '), traceHash, cutShort: cutShort.join(' ') },
         metrics: values,
       })),
     ),
@@ -142,7 +146,7 @@ function selectMetrics(groups: readonly ScenarioGroup[], selected: readonly stri
 }
 
 function valuesOf({ runs }: ScenarioGroup, metric: string): number[] {
-  return runs.flatMap(({ metrics }) => metrics[metric] ?? []);
+  return runs.flatMap(({ metrics, cutShort }) => (cutShort.includes(metric) ? [] : (metrics[metric] ?? [])));
 }
 
 function statisticsOf(group: ScenarioGroup, metrics: readonly ShownMetric[]): GroupStatistics {
@@ -157,7 +161,12 @@ function statisticsOf(group: ScenarioGroup, metrics: readonly ShownMetric[]): Gr
     return [{ metric: name, unit, ...estimate, min, median: median(values), max, excludedSeeds }];
   });
   const outcomes = Object.fromEntries(Array.from(byOutcome, ([outcome, { length }]) => [outcome, length]));
-  return { ...fields, outcomes, means };
+  const byMetric = Map.groupBy(
+    runs.flatMap((run) => run.cutShort),
+    (name) => name,
+  );
+  const cutShort = Object.fromEntries(Array.from(byMetric, ([name, { length }]) => [name, length]));
+  return { ...fields, outcomes, means, cutShort };
 }
 
 /** Returns the dimensions that have several values. */
@@ -263,14 +272,16 @@ function metricsTable(
   statistics: readonly GroupStatistics[],
   metrics: readonly ShownMetric[],
 ): Table {
-  const cellsOf = (summary: MetricSummary | undefined): readonly string[] => {
-    if (summary === undefined) return ['-', '-', '-', '-'];
+  const cellsOf = (group: GroupStatistics, metric: string): readonly string[] => {
+    const [summary, cut = 0] = [group.means.find((mean) => mean.metric === metric), group.cutShort[metric]];
+    const cutText = cut === 0 ? '' : ` (without ${counted(cut, 'seed')} cut short)`;
+    if (summary === undefined) return [`-${cutText}`, '-', '-', '-'];
     // Three digits would round an availability of 99.96% to 100.
     const format = summary.unit === '%' ? (value: number) => value.toFixed(3) : formatNumber;
-    const { excludedSeeds } = summary;
+    const excludedSeeds = summary.excludedSeeds - cut;
     const missing = excludedSeeds === 0 ? '' : ` (no value for ${counted(excludedSeeds, 'seed')})`;
     return [
-      withInterval(summary, format) + missing,
+      withInterval(summary, format) + missing + cutText,
       ...[summary.min, summary.median, summary.max].map(format),
     ];
   };
@@ -281,7 +292,7 @@ function metricsTable(
       statistics.map((group, i) => [
         i === 0 ? metricLabel(metric) : '',
         ...dimensions.map(({ valueOf }) => valueOf(group) ?? '-'),
-        ...cellsOf(group.means.find((mean) => mean.metric === metric.name)),
+        ...cellsOf(group, metric.name),
       ]),
     ),
   };
@@ -293,8 +304,9 @@ function metricsNotes(groups: readonly ScenarioGroup[]): readonly string[] {
     ...(groups.some(({ runs }) => runs.length > 1)
       ? ['Each seed is one sample. Brackets are 95% confidence intervals of the mean.']
       : ['One seed is one sample, so there are no intervals. Add --seeds, such as 1..100.']),
-    ...(violated === 0
-      ? []
-      : [`The values include ${counted(violated, 'run')} with a violation, which can end a run early.`]),
+    ...(violated === 0 ? [] : [`The values include ${counted(violated, 'run')} with a violation.`]),
+    ...(groups.some(({ runs }) => runs.some(({ cutShort }) => cutShort.length > 0))
+      ? ['A value is cut short if the run ended first. It may be the worst one, and only runs.csv has it.']
+      : []),
   ];
 }

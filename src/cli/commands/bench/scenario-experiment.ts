@@ -13,7 +13,7 @@ import type { WrittenSource } from '../../../../sim/runner/simulation-thread.ts'
 import { locateScenario, readScenarioText } from '../../../../sim/runner/scenario-file.ts';
 import { assignmentsOf } from '../../../../sim/runner/parameter-flags.ts';
 import { checkMode, readScenario } from '../../../../sim/runner/source.ts';
-import { baseNameOf, metricNames } from '../../../../sim/scenario/metrics/metric.ts';
+import { baseNameOf, metricNames } from '../../../../sim/checks/metrics/metric.ts';
 import {
   declaredParameters,
   parameterText,

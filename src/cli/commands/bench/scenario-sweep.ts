@@ -85,7 +85,8 @@ function resultOf(report: TimedReport): Result {
 
 /** Keeps the metrics, and what decides the outcome. Only the outcome of a pair depends on `effects`. */
 function summaryOf(report: TimedReport, isPair: boolean) {
-  const { seed, verdict, simulatedMillis, traceHash, metrics, notices, untested, gaps, effects } = report;
+  const { seed, verdict, simulatedMillis, traceHash, metrics, cutShort, notices, untested, gaps, effects } =
+    report;
   const violations = report.violations.map(({ checker, atMillis, message }) => ({
     checker,
     atMillis,
@@ -98,6 +99,7 @@ function summaryOf(report: TimedReport, isPair: boolean) {
     simulatedMillis,
     traceHash,
     metrics,
+    ...(cutShort && { cutShort }),
     notices,
     ...(untested && { untested }),
     ...(gaps && { gaps }),
@@ -134,9 +136,15 @@ function checkRuns(runs: readonly Run[], store: ResultStore<Result>, isWhole: bo
     ]);
     for (const run of results[0]!.remedy ? (['outage', 'remedy'] as const) : [undefined]) {
       const rows = results.map((result) => {
-        const { seed, traceHash, metrics, violations: found } = run === 'remedy' ? result.remedy! : result;
+        const {
+          seed,
+          traceHash,
+          metrics,
+          cutShort = [],
+          violations: found,
+        } = run === 'remedy' ? result.remedy! : result;
         const violated = [...new Set(found.map(({ checker }) => checker))];
-        return { seed, outcome: result.outcome, violated, traceHash, metrics };
+        return { seed, outcome: result.outcome, violated, traceHash, metrics, cutShort };
       });
       groups.push({ scenario: point.name, parameters: point.source.parameters, run, outcome, runs: rows });
     }

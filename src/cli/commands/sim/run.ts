@@ -71,8 +71,6 @@ export async function runScenario(file: string | undefined, options: SimOptions)
 }
 
 async function runOne(source: AnySource, options: SimOptions): Promise<void> {
-  if (options.details === true)
-    throw new UserError('--details applies to a sweep; add --seeds or --minutes', { exitCode: 2 });
   const seed = parseSeed(options.seed ?? '1');
   const component = loadComponentScenario(source, seed);
   if (options.print === true) {
@@ -114,7 +112,7 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
       process.stdout.write(
         options.json === true
           ? `${JSON.stringify(published(report), null, 2)}\n`
-          : renderRuns<RealReport>(report, (one, title) => renderReal(scenario, one, title)),
+          : renderRuns<RealReport>(report, (one, title) => renderReal(scenario, one, title, options.details)),
       );
       return report.verdict === 'failed' ? 1 : 0;
     });
@@ -139,7 +137,7 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify(published(report), null, 2)}\n`
-      : renderRuns<TimedReport>(report, (one, title) => renderRun(scenario, one, title)),
+      : renderRuns<TimedReport>(report, (one, title) => renderRun(scenario, one, title, options.details)),
   );
   if (report.verdict === 'failed') process.exitCode = 1;
 }

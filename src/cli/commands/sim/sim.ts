@@ -60,7 +60,7 @@ function addSimCommand(program: Command): Command {
     .option('--fail-fast', 'sweep: start no more seeds after the first failure')
     .option(
       '--details',
-      'sweep: list the steps, faults, probes, checkers and code paths that the seeds reached',
+      'print the metrics that have no bound; in a sweep, also list the steps, faults, probes, checkers and code paths that the seeds reached',
     )
     .option('--jobs <n>', 'number of threads for a sweep (default: one per core)')
     .option(

@@ -4,7 +4,7 @@ import { faultKinds, type FaultKind, type TestSettings } from '../../../../../si
 import { zonesMax, type ClusterOverrides } from '../../../../../sim/application/fit-cluster.ts';
 import type { ReplaceFlags } from '../../../../../sim/runner/replace-flags.ts';
 import type { FailLevel, GapLevel } from '../../../../../sim/search/fail-on.ts';
-import { bounds } from '../../../../../sim/checks/checkers/bounds.ts';
+import { percentSchema } from '../../../../../sim/checks/metrics/bounds.ts';
 import { durationMillis, durationSchema } from '../../../../../sim/cluster/input/schema.ts';
 import { parseQuantity } from '../../../../api/formats/quantity.ts';
 import { suggestion } from '../../../../base/nearest.ts';
@@ -118,7 +118,7 @@ export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behavio
     requireMatch(
       '--min-availability',
       Number(minAvailability) > 1 ? availabilityMin! : minAvailability,
-      bounds.availability.schema.pattern,
+      percentSchema.pattern,
       'a percentage such as 99.5%',
     );
   if (flags.namespace !== undefined)

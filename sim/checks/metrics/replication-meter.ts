@@ -1,7 +1,7 @@
 import { sum } from '../../../src/base/lists.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
-import { LatencyHistogram } from '../../checks/availability/latency-histogram.ts';
+import { LatencyHistogram } from '../availability/latency-histogram.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
 import { messageNames } from '../../cluster/raft-messages.ts';
 import { estimateBytes } from '../../engine/network/plain-data.ts';

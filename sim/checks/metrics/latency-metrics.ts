@@ -1,4 +1,4 @@
-import type { LatencyHistogram } from '../../checks/availability/latency-histogram.ts';
+import type { LatencyHistogram } from '../availability/latency-histogram.ts';
 import type { Metrics } from './metric.ts';
 
 /** Returns the mean and the percentiles under `name`, or nothing if there is no sample. */

@@ -1,5 +1,5 @@
 import type { Distribution } from './distribution.ts';
-import { baseNameOf, describeMetric, type Metrics } from './metric.ts';
+import { baseNameOf, describeMetric, type Measured } from './metric.ts';
 
 /** Rounds to three digits, but keeps whole numbers, and never shows a lower availability as 100. */
 function numberText(value: number, unit: string): string {
@@ -7,17 +7,23 @@ function numberText(value: number, unit: string): string {
   return String(value >= 100 ? Math.round(value) : Number(value.toPrecision(3)));
 }
 
-/** Returns a line for each group of a run's metrics. Services have lines of their own in a report. */
-export function metricLines(metrics: Metrics): readonly string[] {
+export function valueText(name: string, value: number): string {
+  const { unit } = describeMetric(name);
+  return numberText(value, unit) + (unit === 'ms' ? ' ms' : unit.replace('B', ''));
+}
+
+/** Returns a line for each group of a run's metrics. Services and `api-load` steps have lines of their own in a report. */
+export function metricLines({ metrics, cutShort = [] }: Measured): readonly string[] {
   const shown = Object.entries(metrics).filter(
-    ([name, value]) => describeMetric(name).group !== 'services' && (value > 0 || name === baseNameOf(name)),
+    ([name, value]) =>
+      !['services', 'api-load'].includes(describeMetric(name).group) &&
+      (value > 0 || name === baseNameOf(name)),
   );
   return [...Map.groupBy(shown, ([name]) => describeMetric(name).group).values()].map((group) => {
-    const texts = group.map(([name, value]) => {
-      const { unit } = describeMetric(name);
-      const suffix = unit === 'ms' ? ' ms' : unit.replace('B', '');
-      return `${name.slice(name.indexOf(':') + 1)} ${numberText(value, unit)}${suffix}`;
-    });
+    const texts = group.map(
+      ([name, value]) =>
+        `${name.slice(name.indexOf(':') + 1)} ${valueText(name, value)}${cutShort.includes(name) ? ' (cut short)' : ''}`,
+    );
     const hasSubjects = group.some(([name]) => name.includes(':'));
     return hasSubjects ? `${texts[0]}: ${texts.slice(1).join(', ')}` : texts.join(', ');
   });
@@ -30,11 +36,13 @@ export function distributionLines(
 ): readonly string[] {
   const columns = ['mean', 'min', 'p50', 'p90', 'p99', 'max'] as const;
   const rows = Object.entries(distributions)
-    .filter(([name, { max }]) => (name.includes(':') ? details && max > 0 : true))
+    .filter(([name, { max }]) => (name.includes(':') ? details && max !== 0 : true))
     .map(([name, distribution]) => {
       const { unit } = describeMetric(name);
-      const cells = columns.map((column) => numberText(distribution[column], unit));
-      return [unit === '' ? name : `${name}, ${unit}`, String(distribution.runs), ...cells];
+      const { runs, cutShort } = distribution;
+      const cells = columns.map((column) => (runs === 0 ? '-' : numberText(distribution[column], unit)));
+      const counts = `${runs}${cutShort === undefined ? '' : ` (and ${cutShort} cut short)`}`;
+      return [unit === '' ? name : `${name}, ${unit}`, counts, ...cells];
     });
   if (rows.length === 0) return [];
   const table = [['', 'runs', ...columns], ...rows];

@@ -1,7 +1,7 @@
 import type { MemberId } from '../../../src/raft/types.ts';
 import { sum } from '../../../src/base/lists.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
-import type { Metrics } from './metric.ts';
+import type { Breach, Reading, Readings } from './metric.ts';
 
 /** The time from the loss of one leader until the next is elected, with all the terms that this takes. */
 export interface Election {
@@ -59,26 +59,37 @@ export class ElectionMeter implements Checker {
   report(nowMillis: number, nameOf: (member: MemberId) => string) {
     const open = this.#open && { ...this.#open, durationMillis: nowMillis - this.#open.startMillis };
     const all: readonly Election[] = [...this.#elections, ...(open ? [open] : [])];
-    const durationsOf = (select: (cause: Election['cause']) => boolean): readonly number[] =>
-      all.filter(({ cause }) => select(cause)).map(({ durationMillis }) => durationMillis);
-    const later = durationsOf((cause) => cause !== 'start');
-    const failovers = durationsOf((cause) => cause === 'leader-stopped');
-    const metrics: Metrics = {
-      terms: this.#terms.size,
-      elections: later.length,
-      ...(later.length > 0 && {
-        'election-time': sum(later) / later.length,
-        'election-time-max': later.reduce((a, b) => Math.max(a, b)),
+    const timed = (some: readonly Election[], valueOf: (durations: number[]) => number): Reading => ({
+      value: valueOf(some.map(({ durationMillis }) => durationMillis)),
+      ...(some.some((one) => one === open) && {
+        cutShort: 'the run ended during an election; increase `duration`',
       }),
-      ...(failovers.length > 0 && { 'failover-time': sum(failovers) / failovers.length }),
+    });
+    const mean = (durations: number[]): number => sum(durations) / durations.length;
+    const later = all.filter(({ cause }) => cause !== 'start');
+    const failovers = all.filter(({ cause }) => cause === 'leader-stopped');
+    const hadLeader = this.#leaderTerm > 0;
+    const changes: Reading = {
+      value: later.length,
+      ...(!hadLeader && { cutShort: 'no leader was elected' }),
+      explain: (limit) => explainChange(later[limit]!, limit),
+    };
+    const readings: Readings = {
+      terms: this.#terms.size,
+      elections: changes,
+      'leader-changes': changes,
+      ...(later.length > 0 && {
+        'election-time': timed(later, mean),
+        'election-time-max': timed(later, (durations) => durations.reduce((a, b) => Math.max(a, b))),
+      }),
+      ...(failovers.length > 0 && { 'failover-time': timed(failovers, mean) }),
       // A cluster that never had a leader must not look perfect.
-      'leaderless-time':
-        this.#leaderTerm === 0 ? nowMillis : sum(durationsOf((cause) => cause.startsWith('leader-'))),
+      'leaderless-time': timed(hadLeader ? all.filter(({ cause }) => cause.startsWith('leader-')) : all, sum),
     };
     const elections = all
       .slice(0, electionsListedMax)
       .map((one) => (one.leader === undefined ? one : { ...one, leader: nameOf(one.leader as MemberId) }));
-    return { metrics, elections };
+    return { readings, elections };
   }
 
   #lose(member: MemberId, cause: Election['cause'], atMillis: number): void {
@@ -86,4 +97,19 @@ export class ElectionMeter implements Checker {
     this.#leader = undefined;
     this.#open = { cause, startMillis: atMillis };
   }
+}
+
+/** `election` is the first one beyond the limit. */
+function explainChange(
+  { cause, startMillis, durationMillis, leader, term }: Election,
+  limit: number,
+): Breach {
+  const event =
+    leader === undefined
+      ? `the leader ${cause === 'leader-stopped' ? 'stopped' : 'stepped down'}, and no member succeeded it`
+      : `${leader} was elected in term ${term}`;
+  return {
+    atMillis: startMillis + (leader === undefined ? 0 : durationMillis),
+    message: `${event}: leader change ${limit + 1} exceeds the limit of ${limit}`,
+  };
 }

@@ -2,11 +2,13 @@
 
 import { sum } from '../../../src/base/lists.ts';
 import { compareStrings } from '../../../src/base/order.ts';
-import { baseNameOf, metricNames, type Metrics } from './metric.ts';
+import { baseNameOf, metricNames, type Measured } from './metric.ts';
 
 export interface Distribution {
-  /** The number of runs that had the metric. */
+  /** The number of runs that had the whole metric. The statistics are of these runs, and NaN if there is none. */
   readonly runs: number;
+  /** The number of further runs in which it was cut short, if there are any. */
+  readonly cutShort?: number;
   readonly mean: number;
   readonly min: number;
   readonly p50: number;
@@ -21,11 +23,14 @@ const significantDigits = 6;
 export class MetricDistributions {
   /** For each metric, the number of runs with each value. */
   readonly #counts = new Map<string, Map<number, number>>();
+  readonly #cutShort = new Map<string, number>();
 
-  add(metrics: Metrics): void {
+  add({ metrics, cutShort = [] }: Measured): void {
+    for (const name of cutShort) this.#cutShort.set(name, (this.#cutShort.get(name) ?? 0) + 1);
     for (const [name, exact] of Object.entries(metrics)) {
       const counts = this.#counts.get(name) ?? new Map<number, number>();
       this.#counts.set(name, counts);
+      if (cutShort.includes(name)) continue;
       const value = exact === 0 ? 0 : Number(exact.toPrecision(significantDigits));
       counts.set(value, (counts.get(value) ?? 0) + 1);
     }
@@ -36,7 +41,13 @@ export class MetricDistributions {
     return Object.fromEntries(
       [...this.#counts]
         .toSorted(([a], [b]) => rankOf(a) - rankOf(b) || compareStrings(a, b))
-        .map(([name, counts]) => [name, distributionOf([...counts].toSorted(([a], [b]) => a - b))]),
+        .map(([name, counts]) => [
+          name,
+          {
+            ...distributionOf([...counts].toSorted(([a], [b]) => a - b)),
+            ...(this.#cutShort.has(name) && { cutShort: this.#cutShort.get(name)! }),
+          },
+        ]),
     );
   }
 }
@@ -45,7 +56,7 @@ function distributionOf(counts: readonly (readonly [value: number, runs: number]
   const runs = sum(counts.map(([, count]) => count));
   const at = (share: number): number => {
     let seen = 0;
-    return counts.find(([, count]) => (seen += count) >= share * runs)![0];
+    return counts.find(([, count]) => (seen += count) >= share * runs)?.[0] ?? NaN;
   };
   const mean = sum(counts.map(([value, count]) => value * count)) / runs;
   return { runs, mean, min: at(0), p50: at(0.5), p90: at(0.9), p99: at(0.99), max: at(1) };
