@@ -4,6 +4,7 @@ import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { runExperiment, type ChaosContext } from './chaos-experiment.ts';
 import { withNewTask } from './procedure.ts';
 import { GapSet } from '../../manifests/gap.ts';
+import { clusterIpNotice } from './chaos-cluster-ips.ts';
 
 const scheduleRunsMax = 3600;
 
@@ -62,6 +63,8 @@ export class ChaosRun {
     const isFirst = !this.#started.has(experiment);
     this.#started.add(experiment);
     if (isFirst && unused.length > 0) this.#context.notice(`ignores ${unused.join(', ')} of ${title}`);
+    const difference = isFirst ? clusterIpNotice(experiment, this.#context.state) : undefined;
+    if (difference !== undefined) this.#context.notice(difference);
     try {
       if (await runExperiment(experiment, durationMillis, withNewTask(this.#context))) this.hasEffect = true;
     } catch (error) {

@@ -5,6 +5,7 @@ import { readScenario } from '../../../sim/runner/source.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { service, workload } from '../application/application-manifests.ts';
 import { engine } from '../engine/engine.ts';
+import { deployment, run, served } from './application-objects.ts';
 
 const all = (app) => ({ mode: 'all', selector: { labelSelectors: { app } } });
 const experiment = (kind, spec) => ({
@@ -17,6 +18,29 @@ const experiment = (kind, spec) => ({
 const read = (object) => readChaosPlan({ object, locate: () => '' });
 
 describe('a Chaos Mesh experiment', () => {
+  it.each([
+    [{ direction: 'from' }, 'has no effect on them'],
+    [{ direction: 'both' }, 'affects only their responses'],
+    [{ direction: 'to' }, undefined],
+    [{ direction: 'both', action: 'partition' }, undefined],
+  ])('with a target and %j has the notice %s', async (fields, result) => {
+    const spec = {
+      action: 'delay',
+      delay: { latency: '10ms' },
+      target: all('web'),
+      duration: '1s',
+      ...fields,
+    };
+    const { notices } = await run({
+      objects: [...served('db'), deployment('web')],
+      timeline: [{ at: '5s', chaos: experiment('NetworkChaos', spec) }],
+      duration: '6s',
+    });
+    expect(notices.filter((text) => text.includes('Service db'))).toEqual(
+      result ? [expect.stringContaining(result)] : [],
+    );
+  });
+
   it.each([
     ['PodChaos', { action: 'pod-kill' }, { db: 'deletion', web: 'dependency' }],
     ['PodChaos', { action: 'pod-kill', mode: 'fixed-percent', value: '50' }, {}],
