@@ -23,6 +23,7 @@ import { blockedCalls, stallCauses } from './stall-causes.ts';
 import { WorkloadWatcher } from './workload-watcher.ts';
 import type { Evidence, PathObserver } from './evidence.ts';
 import { routeKinds } from '../../manifests/gateway-api.ts';
+import { unattachedRoutes } from './unattached-routes.ts';
 
 interface Workloads {
   readonly service?: readonly ServiceTarget[];
@@ -204,6 +205,7 @@ export class ApplicationMonitor implements Checker {
             ...blockedCalls(context),
             ...context.calls.abandonedWaits(),
             ...unroutableBackends(context.state),
+            ...unattachedRoutes(context.state),
           ]),
     ].map((diagnosis): Cause => ({ ...diagnosis, severity: 'error' }));
     return {

@@ -74,7 +74,7 @@ export const routeCauses = {
     patch: 'route',
     details: ['service'],
     traits: ['incidental'],
-    text: 'An Ingress or a route of the Gateway API names a Service or a port that does not exist, or a Service of another namespace without a ReferenceGrant.',
+    text: 'An Ingress or a route of the Gateway API names a Service or a port that does not exist, or a Service of another namespace without a ReferenceGrant. Or no listener of its Gateway serves the route.',
   },
   'network-policy': {
     ...simulatedError,

@@ -114,7 +114,7 @@ it('checks the backends of Gateway API routes without their definitions', async 
     ...app('web'),
     gateway('Gateway', 'public', {}),
     gateway('ReferenceGrant', 'edge', {
-      from: [{ kind: 'HTTPRoute', namespace: 'edge' }],
+      from: [{ group: 'gateway.networking.k8s.io', kind: 'HTTPRoute', namespace: 'edge' }],
       to: [{ kind: 'Service' }],
     }),
     route('HTTPRoute', 'granted', { namespace: 'default' }, 'edge'),
@@ -122,9 +122,16 @@ it('checks the backends of Gateway API routes without their definitions', async 
     route('GRPCRoute', 'denied', { namespace: 'default' }, 'edge'),
     route('HTTPRoute', 'port', { port: 8080 }),
     route('TCPRoute', 'name', { name: 'wbe' }),
+    gateway('Gateway', 'private', { listeners: [{ name: 'a', port: 80, protocol: 'HTTP' }] }),
+    ...['a', 'b'].map((sectionName) =>
+      gateway('HTTPRoute', sectionName, {
+        parentRefs: [{ name: 'private', sectionName }],
+        rules: [{ backendRefs: [{ name: 'web', port: 80 }] }],
+      }),
+    ),
   ]);
   expect(findings.map(({ id }) => id).toSorted()).toEqual(
-    ['GRPCRoute/edge/denied', 'HTTPRoute/default/port', 'TCPRoute/default/name'].map(
+    ['GRPCRoute/edge/denied', 'HTTPRoute/default/b', 'HTTPRoute/default/port', 'TCPRoute/default/name'].map(
       (id) => `ingress-backend/${id}`,
     ),
   );
