@@ -46,9 +46,12 @@ export function createGap({ subject, id = subject, location, cause, remedy, ...t
   return { id, subject, text, ...remedyField(remedy === undefined ? cause : `; ${remedy}`), ...traits };
 }
 
+/** Follows the text of an essential gap. */
+export const essentialNote = '(this gap cannot be accepted)';
+
 export function essential<T extends Gap>(gap: T): T {
   assert(gap.isMinor === undefined, 'an essential gap is not minor');
-  return { ...gap, text: `${gap.text} (this gap cannot be accepted)`, isEssential: true };
+  return { ...gap, text: `${gap.text} ${essentialNote}`, isEssential: true };
 }
 
 /** An entry accepts the gap whose whole ID it is. */

@@ -38,6 +38,7 @@ import {
 import { failLevels, gapLevels, thresholdsOf, type FailFlags } from '../search/fail-on.ts';
 import {
   acceptLines,
+  forPartialRun,
   scenarioThresholds,
   SweepOutcome,
   withOutcome,
@@ -168,8 +169,11 @@ export class LibraryScenario {
       ...options
     } = { ...this.#options, failOnGaps, baseDirectory: this.#directory };
     const { remedy: _remedy, ...original } = this.#raw();
-    const run = async (raw: RawScenario): Promise<TimedReport> =>
-      await new LibraryScenario(this.#withObjects(raw), options).run(seed);
+    const run = async (raw: RawScenario): Promise<TimedReport> => {
+      const candidate = new LibraryScenario(this.#withObjects(raw), options);
+      const thresholds = failOnGaps === 'none' ? forPartialRun(candidate.#thresholds) : candidate.#thresholds;
+      return withOutcome(await candidate.#withRunner((runSeed) => runSeed(seed)), thresholds);
+    };
     const shrunk = await shrinkFailure(original, run, runsMax);
     return {
       ...shrunk,

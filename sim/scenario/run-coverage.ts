@@ -5,7 +5,7 @@ import { outcomesOf, type RunDifference, type SimulationReport } from './report.
 import type { Scenario } from './scenario.ts';
 import type { ItemEffect } from './effects.ts';
 import { acceptances, itemGaps, openGapFields } from './gaps.ts';
-import { createGap, essential, isGapAccepted, type Gap } from '../manifests/gap.ts';
+import { createGap, essential, essentialNote, isGapAccepted, type Gap } from '../manifests/gap.ts';
 
 /** Returns the outcomes of a simulated run, and what it has not tested. An accepted gap is only a difference. */
 export function coverageOf(
@@ -71,6 +71,7 @@ export function coverageOf(
   const reported = [...differences, ...acceptances(all, expect.accept)];
   const withAcceptance = (item: ItemEffect): ItemEffect => {
     const gap = ofItems.get(item);
+    if (gap?.isEssential === true) return { ...item, reason: `${item.reason} ${essentialNote}` };
     return gap !== undefined && isGapAccepted(gap, expect.accept) ? { ...item, isOptional: true } : item;
   };
   return {
