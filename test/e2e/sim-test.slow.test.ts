@@ -58,7 +58,8 @@ describe('drydock sim test', () => {
   it.each([[[]], [['--seeds', '1..2']]])(
     'prints a line that accepts the gaps of a scenario (%j)',
     (flags) => {
-      const text = 'name: a\ncluster: {store: 1}\nduration: 1s\nexpect:\n';
+      const text =
+        'name: a\ncluster: {store: 1}\nworkload: {kv: {clients: 1, keys: 1}}\ntimeline: [{at: 0s, heal: all}]\nduration: 1s\nexpect:\n';
       writeFileSync(join(directory, 'idle.yaml'), `${text}  always: []\n`);
       const { status, stdout } = sim(['idle.yaml', ...flags]);
       expect([status, stdout]).toEqual([1, expect.stringMatching(/^\S*! incomplete/)]);

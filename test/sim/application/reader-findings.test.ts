@@ -34,7 +34,11 @@ it('has a finding for a misspelled field, and a minor gap for an unknown one', (
   });
   expect(found['invalid-object/Application/default/shop']).toContain('spec.syncPolcy');
   expect(catalog.unsimulated).toMatchObject([{ name: 'shop/spec.newer', isMinor: true }]);
-  expect(classifyGaps([{ id: 'a', isMinor: true }])).toEqual({ hasGap: true, hasMajorGap: false });
+  expect(classifyGaps([{ id: 'a', isMinor: true }])).toEqual({
+    hasGap: true,
+    hasMajorGap: false,
+    hasEssentialGap: false,
+  });
 });
 
 it('creates an object again only if its own deployer forces that', () => {
