@@ -124,13 +124,7 @@ class Simulation {
   #isExtended = false;
   #reactedAtMillis: number | undefined;
   /** Set when the scenario's own expectations are decided. The settle phase does not change them. */
-  #conclusion:
-    | {
-        readonly application: ApplicationReport;
-        readonly unmet: readonly Violation[];
-        readonly hasFailed: boolean;
-      }
-    | undefined;
+  #conclusion: { readonly application: ApplicationReport; readonly unmet: readonly Violation[] } | undefined;
 
   constructor(
     scenario: Scenario,
@@ -316,7 +310,7 @@ class Simulation {
       this.#conclusion?.application ??
       this.#application.report(result.failure?.error instanceof ScenarioError);
     this.#pathGaps?.report(this.#bus.state, this.#cluster.network.containers());
-    const measured = this.#measure(application, this.#conclusion === undefined);
+    const measured = this.#measure(application);
     const violations = this.#violations(result, measured.violations);
     const controllers = this.#guests.reports;
     const apiLoads = this.#bus.state.apiLoads.map((tally) => tally.report());
@@ -374,9 +368,9 @@ class Simulation {
     };
   }
 
-  #measure(application: ApplicationReport, hasEndedEarly: boolean) {
+  #measure(application: ApplicationReport) {
     const [{ store }, { workload, durationMillis, expect }] = [this.#cluster, this.#scenario];
-    const run = { ...application, nowMillis: this.world.now, hasEndedEarly };
+    const run = { ...application, nowMillis: this.world.now, hasEndedEarly: this.#conclusion === undefined };
     const { readings, fields } = this.#meters.measure({
       ...run,
       kvUntilMillis: workload.kv && durationMillis,
@@ -454,7 +448,7 @@ class Simulation {
   #isOver(): boolean {
     if (this.#conclusion === undefined) this.#conclude();
     if (this.#conclusion === undefined) return false;
-    const over = this.#conclusion.hasFailed || this.#settlePhase.isOver || this.#hasFailed;
+    const over = this.#conclusion.unmet.length > 0 || this.#settlePhase.isOver || this.#hasFailed;
     if (over) this.#cluster.store.checkInvariants();
     return over;
   }
@@ -480,9 +474,8 @@ class Simulation {
     }
     const application = this.#application.report(unmet.length > 0);
     if (application.causes !== undefined) this.#bus.emit({ type: 'services-measured', ...application });
-    const hasFailed = unmet.length + this.#measure(application, false).violations.length > 0;
-    this.#conclusion = { application, unmet, hasFailed };
-    if (!hasFailed && !this.#isExtended) this.#settlePhase.start(this.#bus.state);
+    this.#conclusion = { application, unmet };
+    if (unmet.length === 0 && !this.#isExtended) this.#settlePhase.start(this.#bus.state);
   }
 
   #hasReacted(finishedAtMillis: number): boolean {
