@@ -105,7 +105,8 @@ export class ServiceSummary {
     this.#failures += failures;
     if (lowest === undefined || (availability - lowest.availability || origin.seed - lowest.seed) < 0)
       this.#lowest = { ...origin, availability };
-    const losesTooMany = outages.reduce((sum, one) => sum + countedLossOf(one, plan), 0) > lostRequestsMax;
+    const losesTooMany =
+      outages.reduce((sum, one) => sum + countedLossOf(one, all, plan), 0) > lostRequestsMax;
     const findings = [...outages, ...outages.flatMap(({ concurrent }) => concurrent ?? [])].flatMap(
       (outage) => {
         const source = sourceOf(outage, all);
@@ -115,7 +116,7 @@ export class ServiceSummary {
           !mayHaveGate(source, plan) &&
           (outage.ongoing === true || !plan.auxiliary.includes(service)) &&
           ((fullMillisOf(outage) > outageMillisMax && !isAcceptedRisk(source, origin.fault, plan)) ||
-            (losesTooMany && countedLossOf(outage, plan) > 0));
+            (losesTooMany && countedLossOf(outage, all, plan) > 0));
         // The outage may itself rest on a guess, or reach this Service only through a guessed dependency.
         const guess = findingOf(source, 'error', plan).guess ?? findingOf(outage, 'error', plan).guess;
         this.#keep({

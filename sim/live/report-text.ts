@@ -1,7 +1,7 @@
 import { quote } from '../../src/base/shell.ts';
 import { serviceLines } from '../checks/availability/service-text.ts';
 import { dataLines } from '../checks/data/data-report.ts';
-import { faultLine } from '../checks/evidence/fault-verdict.ts';
+import { faultLine } from './fault-verdict.ts';
 import { effectLines, labelled, measuredLines, verdictText, violationLines } from '../runner/report-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RealReport } from './real-report.ts';

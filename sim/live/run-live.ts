@@ -6,7 +6,7 @@ import { nodeCommand } from '../../src/platform/os/process/signals.ts';
 import type { TargetHost } from '../engine/fault-target.ts';
 import { outsideHost } from '../checks/availability/service-workload.ts';
 import { countFaults } from '../checks/evidence/fault-counts.ts';
-import { withEvidence } from '../checks/evidence/fault-verdict.ts';
+import { withEvidence } from './fault-verdict.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';

@@ -1,11 +1,16 @@
-/** Finds the rollouts and the autoscalers' changes that are under way, for which a run must wait. */
+/** Finds the rollouts, the terminations of pods and the autoscalers' changes that are under way, for which a run must wait. */
 
 import { equalJson, mapOf } from '../../src/api/formats/json.ts';
+import { isNodeReady } from '../../src/api/nodes/node-state.ts';
+import { allContainers } from '../../src/api/pods/all-containers.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import { sum } from '../../src/base/lists.ts';
 import {
   daemonSets,
   deployments,
   horizontalPodAutoscalers,
+  nodes,
   statefulSets,
 } from '../../src/client/resources.ts';
 import { rollingWorkloads } from '../checks/operations/settled.ts';
@@ -24,6 +29,8 @@ export class PendingChanges {
   readonly #progressMillis = new Map<string, number>();
   /** By the UID of an autoscaler: when it last lowered its number of replicas. */
   readonly #scaledDownMillis = new Map<string, number>();
+  /** By the UID of a deleted pod that may still run. */
+  readonly #graceEndMillis = new Map<string, number>();
   /** The UIDs of the workloads whose pod template has changed. */
   readonly #updated = new Set<string>();
 
@@ -31,7 +38,9 @@ export class PendingChanges {
     if (observation.type !== 'object-changed' || observation.previous === undefined) return;
     const { object, previous, atMillis } = observation;
     const { uid } = object.metadata;
-    if (isKind(object, horizontalPodAutoscalers) && isKind(previous, horizontalPodAutoscalers)) {
+    if (object.kind === 'Pod' && object.metadata.deletionTimestamp !== previous.metadata.deletionTimestamp)
+      this.#graceEndMillis.set(uid, atMillis + 1000 * (object.metadata.deletionGracePeriodSeconds ?? 0));
+    else if (isKind(object, horizontalPodAutoscalers) && isKind(previous, horizontalPodAutoscalers)) {
       if ((object.status?.desiredReplicas ?? 0) < (previous.status?.desiredReplicas ?? 0))
         this.#scaledDownMillis.set(uid, atMillis);
     } else if ([deployments, statefulSets, daemonSets].some(({ kind }) => kind === object.kind)) {
@@ -58,7 +67,22 @@ export class PendingChanges {
     for (const workload of this.rollouts(state)) {
       const sinceMillis = Math.max(lastCauseMillis, this.#progressMillis.get(workload.metadata.uid) ?? 0);
       const readyMillis = 1000 * Number(mapOf(mapOf(workload)['spec'])['minReadySeconds'] ?? 0);
-      yield [sinceMillis + podMillis + readyMillis + patienceMillis, rolloutEvent(workload)];
+      const { spec } = mapOf(progressOf(workload).template) as unknown as Pod;
+      const probes = allContainers(spec).flatMap(({ startupProbe, readinessProbe }) =>
+        [startupProbe ?? [], readinessProbe ?? []].flat(),
+      );
+      const probeSeconds = probes.map(
+        ({ initialDelaySeconds = 0, periodSeconds = 10, successThreshold = 1 }) =>
+          initialDelaySeconds + periodSeconds * successThreshold,
+      );
+      const ownMillis = readyMillis + 1000 * (sum(probeSeconds) + (spec.terminationGracePeriodSeconds ?? 0));
+      yield [sinceMillis + podMillis + ownMillis + patienceMillis, rolloutEvent(workload)];
+    }
+    for (const [uid, untilMillis] of this.#graceEndMillis) {
+      const [running] = state.containers(uid);
+      const node = running && state.get(nodes, undefined, running.node);
+      if (running === undefined) this.#graceEndMillis.delete(uid);
+      else if (node !== undefined && isNodeReady(node)) yield [untilMillis, 'the end of a grace period'];
     }
     for (const autoscaler of state.list(horizontalPodAutoscalers)) {
       const { metadata, spec, status } = autoscaler;

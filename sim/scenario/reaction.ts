@@ -1,14 +1,16 @@
 import type { Pod } from '../../src/api/types/pod.ts';
 import { sum } from '../../src/base/lists.ts';
-import { horizontalPodAutoscalers, nodes, pods } from '../../src/client/resources.ts';
+import { horizontalPodAutoscalers, nodes, pods, services } from '../../src/client/resources.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
 import { minTolerationMillis } from '../../src/controllers/nodes/tolerations.ts';
 import { isHeartbeat } from '../checks/checkers/cluster/cluster-converges.ts';
 import type { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.ts';
 import { whyUnsettled } from '../checks/operations/settled.ts';
-import type { ClusterState } from '../cluster/cluster-state.ts';
+import { objectLabel, type ClusterState } from '../cluster/cluster-state.ts';
+import { selects } from '../cluster/containers/pod-ports.ts';
+import { workloadOf } from '../cluster/pod-owner.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { appliedEntries, periodsOf, type Behaviour } from '../cluster/containers/behaviour.ts';
+import { appliedEntries, findBehaviour, periodsOf, type Behaviour } from '../cluster/containers/behaviour.ts';
 import { millisBounds } from '../cluster/input/ranges.ts';
 import { leakMillis } from '../cluster/load/holdings.ts';
 import type { Checker, FactType, Observation } from '../cluster/observations.ts';
@@ -28,6 +30,8 @@ const restlessMillisMax = 120_000;
 /** The most by which a run is extended. It covers the eviction from a lost node with the default timing. */
 const reactionMillisMax = 600_000;
 const pollMillis = 250;
+/** The back-off of a container has its maximum after this many restarts. */
+const backOffRestartsMax = 7;
 
 /** Returns the time in which a new leader takes over and notices a silent node. */
 export function detectionMillisOf(timing: Timing): number {
@@ -141,6 +145,7 @@ export class Reaction implements Checker {
     const stuck = changes.length > 0 ? [] : this.#changes.rollouts(state);
     this.unfinished = [
       ...this.unfinished,
+      ...this.#crashLoops(state),
       ...stuck.map((workload) => ({
         subject: `the run ended before ${rolloutEvent(workload)}`,
         cause: 'it had stopped making progress',
@@ -148,6 +153,29 @@ export class Reaction implements Checker {
       })),
     ];
     return true;
+  }
+
+  /** Each exit of a container doubles the time until its restart, so a later outage is longer than the measured ones. */
+  #crashLoops(state: ClusterState): readonly GapParts[] {
+    const { cluster, expect } = this.#scenario;
+    if (!expect.limits.some(({ metric }) => metric.startsWith('longest-'))) return [];
+    const isLooping = (pod: Pod): boolean =>
+      pod.spec.restartPolicy === 'Always' &&
+      pod.spec.containers.some((container) => {
+        const { exit = 'never' } = findBehaviour(cluster.behaviours, pod, container) ?? {};
+        const { restartCount = 0 } =
+          pod.status?.containerStatuses?.find(({ name }) => name === container.name) ?? {};
+        const repeats = exit !== 'never' && exit.after !== undefined && exit.times === undefined;
+        return repeats && restartCount > 0 && restartCount < backOffRestartsMax && isSelected(pod);
+      });
+    const isSelected = (pod: Pod): boolean => state.list(services).some((service) => selects(service, pod));
+    return state
+      .list(pods)
+      .filter(isLooping)
+      .map((pod) => ({
+        subject: `the run ended before the back-off of ${objectLabel(workloadOf(pod, state))} had reached its maximum`,
+        remedy: 'increase `duration`, or limit the exits with `times`',
+      }));
   }
 
   *#waits(nowMillis: number): Iterable<Wait> {

@@ -1,5 +1,6 @@
 /** Decides whether the workloads and expectations of a scenario file took effect, in simulation or on real processes. */
 
+import { everyMillisOf, targetLabel } from '../checks/availability/service-workload.ts';
 import { groupOf } from '../checks/metrics/bounds.ts';
 import type { BoundResult } from '../checks/metrics/check-bounds.ts';
 import { inFlightMillis } from '../checks/metrics/client-meter.ts';
@@ -11,6 +12,9 @@ import { allEffects, itemEffect, type Effect, type EffectResult, type ItemEffect
 import type { Scenario, WrittenExpectation } from './scenario.ts';
 import type { Disruption } from './timeline.ts';
 import { isDataKind } from './workloads/data-workloads.ts';
+
+/** A client with this interval may test any `longest-outage`, so that a bound of 0 is possible. */
+const intervalMillisMax = 1000;
 
 export interface FinishedRun extends Pick<ApplicationReport, 'services' | 'workloads' | 'ran'> {
   readonly checkers: readonly Checker[];
@@ -86,6 +90,13 @@ function expectationEffect(expectation: WrittenExpectation, scenario: Scenario, 
 /** A bound that has held must also have been measured while the steps acted. */
 function boundEffect(result: BoundResult, scenario: Scenario, run: FinishedRun): EffectResult {
   const span = run.readings.get(result.metric)?.span;
+  if (groupOf(result.metric) === 'writes' && (result.value === undefined || span?.fromMillis === Infinity))
+    return 'no write of a `kv` workload was acknowledged';
+  const client = scenario.workload.service?.find(
+    (one) => result.metric === `longest-outage:${targetLabel(one)}`,
+  );
+  if (client !== undefined && everyMillisOf(client) > Math.max(result.limit, intervalMillisMax))
+    return `the client of ${client.name} could miss an outage of that length; decrease \`every\``;
   if (result.outcome !== 'held' || span === undefined) return result.reason ?? true;
   if (groupOf(result.metric) !== 'api-load') return writeGapEffect(result.limit, span, scenario, run);
   const missed = run.disruptions.find(({ atMillis }) => atMillis >= span.untilMillis);
@@ -98,7 +109,6 @@ function writeGapEffect(
   { durationMillis }: Scenario,
   run: FinishedRun,
 ): EffectResult {
-  if (firstMillis === Infinity) return 'no write of a `kv` workload was acknowledged';
   for (const fault of faultsOf(run)) {
     if (fault.atMillis + millisMax < firstMillis)
       return `the measurement starts with the first write, which came after ${stepText(fault)}; move the step later`;

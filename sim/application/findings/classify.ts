@@ -14,6 +14,9 @@ import { isCulprit } from './finding.ts';
 /** A dependent can fail this long after its dependency has recovered, because its probes must pass again. */
 const dependencyLagMillis = 15_000;
 
+/** The ways in which the replacement of a singleton's pod shows. */
+const replacements: readonly string[] = ['rollout', 'recreate-strategy', 'eviction', 'no-readiness-probe'];
+
 /** Follows an outage through the Services that it depends on, to the outage that caused it. */
 export function sourceOf(outage: Outage, services: readonly ServiceReport[]): Outage {
   const visited = new Set<Outage>();
@@ -90,10 +93,7 @@ export function isAcceptedRisk(outage: Outage, fault: FaultKind, plan: TestPlan)
   const singleton = singletonOf(workload, plan.traits);
   if (singleton === undefined)
     return workload.kind === 'StatefulSet' && hasTrait(trigger, 'host-failure') && hasClaims(workload);
-  return (
-    hasTrait(trigger, 'host-failure') ||
-    ['rollout', 'recreate-strategy', 'eviction', 'no-readiness-probe'].includes(trigger)
-  );
+  return hasTrait(trigger, 'host-failure') || replacements.includes(trigger);
 }
 
 /** A label of the Namespace can add the readiness gate, and a repository may leave that object to another tool. */
@@ -123,16 +123,21 @@ export function isDueToGeneratedNodes(diagnosis: Diagnosis, plan: TestPlan): boo
   return trigger === 'unschedulable' && (workload === undefined || !mayNeedEveryZone(workload));
 }
 
-/** Returns the lost requests that can fail the test. By default, those that rest on assumed delays cannot. */
-export function countedLossOf(outage: Outage, plan: TestPlan): number {
+/**
+ * Returns the lost requests that can fail the test. Without `--max-lost-requests`, those that rest on assumed delays
+ * cannot, and neither can those of a singleton's replacement, which `--max-outage` limits.
+ */
+export function countedLossOf(outage: Outage, services: readonly ServiceReport[], plan: TestPlan): number {
   const { lostRequestsMax, loadBalancerDelay } = plan.application.settings;
-  const workload = blamedWorkload(outage, plan);
+  const source = sourceOf(outage, services);
+  const workload = blamedWorkload(source, plan);
   const isSingleton = workload !== undefined && singletonOf(workload, plan.traits) !== undefined;
-  const isAssumed =
-    (outage.reason === 'no-readiness-probe' && isSingleton) ||
-    outage.reason === 'stopped-while-in-endpoints' ||
-    (outage.reason === 'load-balancer-delay' && loadBalancerDelay === undefined);
-  return isAssumed && lostRequestsMax === undefined ? 0 : outage.lost;
+  const isTolerated =
+    (isSingleton && replacements.includes(source.reason)) ||
+    source.details?.assumed === true ||
+    source.reason === 'stopped-while-in-endpoints' ||
+    (source.reason === 'load-balancer-delay' && loadBalancerDelay === undefined);
+  return isTolerated && lostRequestsMax === undefined ? 0 : outage.lost;
 }
 
 function selectsZone({ spec: { nodeSelector, affinity } }: Workload): boolean {

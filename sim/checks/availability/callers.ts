@@ -22,7 +22,9 @@ export class Callers {
   /** For an outside client, returns the nodes that its load balancer can use. */
   nodes(service: Service, port: ServicePort, firstAnswerMillis: number): readonly Host[] {
     const { faults, state, history, network } = this.#evidence;
-    const healthy = callerNodes(this.#target, faults.clientNodes(), state);
+    const healthy = faults.clientNodes(
+      this.#target.nodes && ((running) => callerNodes(this.#target, running, state)),
+    );
     if (isOutside(this.#target) || !isNodeLocal(service)) return healthy;
     for (const node of healthy) if (this.hasEndpoint(node, service, port)) this.#served.add(node);
     if (healthy.every((node) => this.#served.has(node))) return healthy;

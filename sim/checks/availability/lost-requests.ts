@@ -22,7 +22,10 @@ import type { PodRecord } from './pod-history.ts';
 /** The time in which a fault stops a pod, and in which a pod that has recovered is in every proxy's endpoints again. */
 const slackMillis = 2000;
 
-type Failure = Pick<FailedRequest, 'sentMillis' | 'tried' | 'isSilent' | 'isOfServer' | 'quorum'>;
+type Failure = Pick<
+  FailedRequest,
+  'sentMillis' | 'tried' | 'isSilent' | 'isDenied' | 'isOfServer' | 'quorum'
+>;
 
 /** What a request needs besides the pods of its Service and their dependencies. */
 interface Hops {
@@ -53,21 +56,25 @@ export class LostRequests {
   isLost(service: Service, failure: Failure, { controller, hasFaultyNode = false }: Hops = {}): boolean {
     const { history, faults } = this.#evidence;
     const { sentMillis, tried } = failure;
+    if (failure.isDenied === true) return true;
     const own = history.selectedBy(service);
     const reached = tried.flatMap((address) => own.findLast(({ ip }) => ip === address) ?? []);
-    if (reached.some((record) => this.#isHarmed(record, sentMillis))) return false;
+    if (reached.some((record) => this.#isHarmed(record, sentMillis, false))) return false;
     const planned = reached.find((record) => this.#isStoppingOrNew(record));
     if (planned !== undefined) return !this.#isStale(service, planned, own, sentMillis);
     const mayBeOfLink = failure.isSilent === true || this.#isReal;
-    if (mayBeOfLink && (hasFaultyNode || faults.allImpairedMillis >= sentMillis)) return false;
+    const hasFaultyLink =
+      hasFaultyNode ||
+      faults.allImpairedMillis >= sentMillis ||
+      reached.some((record) => this.#isHarmed(record, sentMillis, true));
+    if (mayBeOfLink && hasFaultyLink) return false;
     // A working pod fails because of another one only if it has to take over its load, or needs it for a quorum.
-    const needsOthers = reached.length === 0 || (failure.isOfServer ?? failure.quorum) !== undefined;
-    const needed = [
-      ...(needsOthers || this.#isReal ? [service] : []),
-      ...(controller === undefined ? [] : [controller]),
-      ...this.#dependenciesOf(service),
-    ];
-    const isExplained = this.#isInOutage || needed.some((one) => this.#lacksPods(one, sentMillis));
+    const needsOthers = (failure.isOfServer ?? failure.quorum) !== undefined || this.#isReal;
+    const callees = own.some((record) => !this.#isStoppingOrNew(record)) ? this.#dependenciesOf(service) : [];
+    const isExplained =
+      this.#isInOutage ||
+      ((needsOthers || reached.length === 0) && this.#lacksPods(service, sentMillis, needsOthers)) ||
+      [controller ?? [], callees].flat().some((one) => this.#lacksPods(one, sentMillis, true));
     if (tried.length === 0) this.#isInOutage = isExplained;
     return !isExplained;
   }
@@ -92,9 +99,11 @@ export class LostRequests {
   }
 
   /** Reports whether more of a Service's pods are harmed than have been replaced. */
-  #lacksPods(service: Service, sentMillis: number): boolean {
+  #lacksPods(service: Service, sentMillis: number, withLinks: boolean): boolean {
     const records = this.#evidence.history.selectedBy(service);
-    const harmed = records.filter((one) => one.upMillis !== undefined && this.#isHarmed(one, sentMillis));
+    const harmed = records.filter(
+      (one) => one.upMillis !== undefined && this.#isHarmed(one, sentMillis, withLinks),
+    );
     const sinceMillis = Math.min(...harmed.map(stoppedMillisOf));
     const replacements = records.filter(
       (one) =>
@@ -110,18 +119,24 @@ export class LostRequests {
   }
 
   /** A pod is harmed during a fault. If it has stopped because of the fault, it is harmed until it serves again. */
-  #isHarmed(record: PodRecord, sentMillis: number): boolean {
-    const faultMillis = this.#faultMillisOf(record);
+  #isHarmed(record: PodRecord, sentMillis: number, withLinks: boolean): boolean {
+    const faultMillis = this.#faultMillisOf(record, withLinks);
     if (faultMillis === -Infinity) return false;
     const hasStopped = stoppedMillisOf(record) <= faultMillis + slackMillis || record.upMillis === undefined;
     const upMillis = isServing(record.pod, this.#evidence.state) ? (record.upMillis ?? 0) : Infinity;
     return Math.max(faultMillis, hasStopped ? upMillis : 0) + this.#lagMillis >= sentMillis;
   }
 
-  /** Returns the last time at which a pod had a fault. */
-  #faultMillisOf(record: PodRecord): number {
-    const { state, faults, network, behaviours } = this.#evidence;
-    const { pod, createdMillis, downMillis, deletedMillis = Infinity, removedMillis = Infinity } = record;
+  /** Returns the last time at which a pod had a fault. One of its node's links or agent leaves it running, and needs `withLinks`. */
+  #faultMillisOf(record: PodRecord, withLinks: boolean): number {
+    const { state, faults, network } = this.#evidence;
+    const {
+      pod,
+      createdMillis,
+      exitedMillis = Infinity,
+      deletedMillis = Infinity,
+      removedMillis = Infinity,
+    } = record;
     const [{ now }, { uid, namespace }, { nodeName = '' }] = [network.world, pod.metadata, pod.spec];
     const node = state.get(nodes, undefined, nodeName);
     const claims = claimsOf(pod).map((name) => state.get(persistentVolumeClaims, namespace, name));
@@ -130,19 +145,42 @@ export class LostRequests {
       claims.some((claim) => state.fullClaims.has(claim?.metadata.uid ?? '')) ||
       ((claims.length > 0 || pod.status?.reason === 'Evicted') && network.hasFaultyDisk?.(nodeName) === true);
     const [ofNode, ofHost] = [faults.since(nodeName, createdMillis), state.injected.untilMillis(nodeName)];
-    const isStated = pod.spec.containers.some((container) => {
-      const { exit = 'never', fail: { pull: _, ...probes } = {} } =
-        findBehaviour(behaviours, pod, container) ?? {};
-      return exit !== 'never' || Object.keys(probes).length > 0;
-    });
+    const stopsPods = ofNode?.kind === 'power' || ofNode?.kind === 'pause';
+    const hasStoppedWithHost = Math.abs(exitedMillis - ofHost) <= slackMillis && exitedMillis < deletedMillis;
     const times = [
       hasFaultNow && removedMillis === Infinity ? now : undefined,
-      ofNode !== undefined && ofNode.firstMillis <= removedMillis ? ofNode.lastMillis : undefined,
-      isStated && downMillis !== undefined && downMillis < deletedMillis ? downMillis : undefined,
-      ofHost >= createdMillis && ofHost <= removedMillis ? ofHost : undefined,
+      ofNode && (withLinks || stopsPods) && ofNode.firstMillis <= removedMillis
+        ? ofNode.lastMillis
+        : undefined,
+      (withLinks || hasStoppedWithHost) && ofHost >= createdMillis && ofHost <= removedMillis
+        ? ofHost
+        : undefined,
+      this.#statedFailureMillisOf(record),
       Math.min(state.injected.untilMillis(uid), now),
     ];
     return Math.max(...times.map((millis) => millis ?? -Infinity));
+  }
+
+  /** Returns the last time at which a behaviour's `exit` or `fail` acted on a pod. */
+  #statedFailureMillisOf({
+    pod,
+    ip = '',
+    lastExit,
+    exitedMillis,
+    downMillis = Infinity,
+    deletedMillis = Infinity,
+  }: PodRecord): number | undefined {
+    const { network, behaviours } = this.#evidence;
+    const running = network.containersAt(ip).filter(({ facts }) => facts.podUid === pod.metadata.uid);
+    if (running.some(({ model }) => model?.isFailing)) return network.world.now;
+    if (!this.#isReal)
+      return lastExit?.hasExited || lastExit?.kill?.type === 'behaviour' ? exitedMillis : undefined;
+    // A real container does not report why it has stopped.
+    const isStated = pod.spec.containers.some((container) => {
+      const { exit = 'never', fail } = findBehaviour(behaviours, pod, container) ?? {};
+      return exit !== 'never' || fail !== undefined;
+    });
+    return isStated && downMillis < deletedMillis ? downMillis : undefined;
   }
 
   #dependenciesOf(service: Service): readonly Service[] {

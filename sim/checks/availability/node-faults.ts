@@ -32,6 +32,7 @@ export class NodeFaults<N extends NodeView = Host> {
   #allImpairedMillis = -Infinity;
   /** When each node last had a fault that its callers cannot be expected to survive. */
   readonly #unfitMillis = new Map<string, number>();
+  #running: readonly N[] = [];
   #clientNodes: readonly N[] = [];
   #changes = 0;
   /** The faults at the last refresh, to detect a change. */
@@ -65,9 +66,16 @@ export class NodeFaults<N extends NodeView = Host> {
    * Returns the nodes on which a client can run without failures that are due to its own node. If every node
    * has had a fault recently, they are the running nodes that recovered first. A fault between nodes is not their own.
    */
-  clientNodes(): readonly N[] {
+  clientNodes(among?: (running: readonly N[]) => readonly N[]): readonly N[] {
     this.#refresh();
-    return this.#clientNodes;
+    return among === undefined ? this.#clientNodes : this.#fittest(among(this.#running));
+  }
+
+  #fittest(running: readonly N[]): readonly N[] {
+    const recoveredAt = ({ name }: N): number =>
+      Math.max(this.#refreshedMillis - catchUpMillis, this.#unfitMillis.get(name) ?? -Infinity);
+    const earliest = Math.min(...running.map(recoveredAt));
+    return running.filter((node) => recoveredAt(node) === earliest);
   }
 
   #refresh(): void {
@@ -98,10 +106,8 @@ export class NodeFaults<N extends NodeView = Host> {
     if (signature !== this.#signature) this.#changes++;
     this.#signature = signature;
     this.#refreshedMillis = now;
-    const recoveredAt = ({ name }: N): number =>
-      Math.max(now - catchUpMillis, this.#unfitMillis.get(name) ?? -Infinity);
-    const earliest = Math.min(...running.map(recoveredAt));
-    this.#clientNodes = running.filter((node) => recoveredAt(node) === earliest);
+    this.#running = running;
+    this.#clientNodes = this.#fittest(running);
   }
 
   /** Counts the impaired paths of each host, and returns the hosts that have one to a host which is not a node. */

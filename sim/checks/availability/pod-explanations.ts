@@ -154,7 +154,7 @@ function explain({ failure, pods, subject }: Group, evidence: PodEvidence): Expl
       return {
         reason,
         cause: `container ${failure.container} was not ready, which removed ${subject} from the Service although container ${failure.server}, which serves its port, was ready`,
-        remedy: `if requests do not need ${failure.container}, remove its readinessProbe or run it in another pod`,
+        remedy: `if requests do not need ${failure.container}, ${failure.hasProbe ? 'remove its readinessProbe or ' : ''}run it in another pod`,
         details: { container: failure.container },
       };
     case 'not-ready':

@@ -12,13 +12,18 @@ import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import type { Diagnosis, Explanation } from '../../cluster/service-report.ts';
 import type { PodEvidence } from './evidence.ts';
 import { killDiagnosis } from './container-incidents.ts';
-import { isReallyReady } from '../../cluster/pod-problems.ts';
+import { isReallyReady, isReallyRunning } from '../../cluster/pod-problems.ts';
 import { pauseImage } from '../../manifests/chaos/experiment.ts';
 
 /** Why one pod does not answer. */
 export type PodFailure =
   | { readonly type: 'node-failure'; readonly fault: NodeFault['kind'] }
-  | { readonly type: 'sidecar-not-ready'; readonly container: string; readonly server: string }
+  | {
+      readonly type: 'sidecar-not-ready';
+      readonly hasProbe: boolean;
+      readonly container: string;
+      readonly server: string;
+    }
   | { readonly type: 'dependency'; readonly service: string }
   | { readonly type: 'overload'; readonly shortage: Explanation }
   | { readonly type: 'container-exit'; readonly detail: string; readonly kill: Diagnosis | undefined }
@@ -82,7 +87,9 @@ export function podFailureOf(
     // A pod keeps running through faults of the network and the agent, so a deletion is the better explanation.
     const isStopped =
       (fault.kind === 'power' || fault.kind === 'pause') && fault.firstMillis <= deletedMillis;
-    if (isStopped || removal === undefined || removal === 'node-not-ready')
+    // Neither keeps a new pod from starting once it runs.
+    const isStarting = record.upMillis === undefined && isReallyRunning(pod, state);
+    if (isStopped || (removal === undefined && !isStarting) || removal === 'node-not-ready')
       return { type: 'node-failure', fault: fault.kind };
   }
   return removal === undefined ? containerFailureOf(record, sinceMillis, state) : { type: removal };
@@ -149,7 +156,14 @@ export function sidecarFailureOf(
       return facts === undefined || (!facts.ready && readinessProbe !== undefined);
     },
   );
-  return sidecar && { type: 'sidecar-not-ready', container: sidecar.name, server: server.container.name };
+  return (
+    sidecar && {
+      type: 'sidecar-not-ready',
+      hasProbe: sidecar.readinessProbe !== undefined,
+      container: sidecar.name,
+      server: server.container.name,
+    }
+  );
 }
 
 function exitDetailOf({ status }: Pod): string {

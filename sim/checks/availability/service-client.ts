@@ -247,7 +247,9 @@ export class ServiceClient {
   }
 
   #countLost(failures: Interval<Plan | RequestFailure>['failures'], sentMillis: number): number {
-    if (!this.tracker.hasAnswer) return 0;
+    // Only a fault leaves the callers without a node.
+    const hasNoNode = this.#port?.ok === true && this.#callerNodes.length === 0;
+    if (!this.tracker.hasAnswer || hasNoNode) return 0;
     const { path } = this;
     const { faults } = this.#context;
     const verdicts = new Map<string, boolean>();
@@ -256,7 +258,7 @@ export class ServiceClient {
       if (failure === path?.failure || path?.shares.some((share) => share.failure === failure)) return true;
       const sent = 'published' in plan ? plan : undefined;
       const tried = sent?.tried.map(({ ip }) => ip) ?? [];
-      const key = `${tried.join()} ${sent?.host.name} ${failure.isSilent} ${failure.isOfServer}`;
+      const key = `${tried.join()} ${sent?.host.name} ${failure.isSilent} ${failure.isOfServer} ${failure.isDenied}`;
       const isLost =
         verdicts.get(key) ??
         this.#losses.isLost(
@@ -446,7 +448,7 @@ export class ServiceClient {
     const published = network.endpoints.published(service, port);
     lag.update(published, sentMillis, this.#registrationMillisOf);
     const node = from ?? this.#chooseNode(service, port, retries);
-    if (node === undefined) return unsent(sentMillis);
+    if (node === undefined) return { ...unsent(sentMillis), error: 'no node of its callers was running' };
     const entry: Entry | RequestFailure = this.path?.enter(node, service, retries) ?? {
       host: node,
       client: 'proxy',

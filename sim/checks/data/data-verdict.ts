@@ -1,6 +1,5 @@
 /** Decides from counts alone whether an entry of `set` or `register` has observed enough to pass. */
 
-import type { DataKind } from '../../scenario/workloads/data-workloads.ts';
 import type { DataOperation } from './data-history.ts';
 
 /** The commands that succeeded between time 0 and the start of the recovery. */
@@ -53,7 +52,7 @@ export function countTimeline(history: readonly DataOperation[], endMillis: numb
   };
 }
 
-export function dataVerdictOf(kind: DataKind, counts: DataCounts): DataVerdict {
+export function dataVerdictOf(kind: 'set' | 'register', counts: DataCounts): DataVerdict {
   const { podsRead, podsUnread, readProblem, unsettled, stoppedAfter } = counts;
   const { timelineProblem = 'the clients had no time to run; increase `duration`' } = counts;
   if (podsRead + podsUnread.length === 0) return { gap: `it had no final read: ${readProblem}` };

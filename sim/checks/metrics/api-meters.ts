@@ -2,7 +2,6 @@
 
 import { loadText, type LoadTally } from '../../cluster/load/load-tally.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
-import { secondsText } from '../../engine/core/seconds-text.ts';
 import { bySubject, type Readings } from './metric.ts';
 
 const windowMillis = 10_000;
@@ -47,7 +46,7 @@ function readingsOf(tally: LoadTally, nowMillis: number): Readings {
       explain: (limit) => ({
         atMillis: slowest.sentAtMillis + Math.min(limit, slowest.millis),
         message: described(
-          `a request of ${name} ${slowest.millis > limit ? `took more than ${secondsText(limit)}` : 'timed out'}`,
+          `a request of ${name} ${slowest.millis > limit ? `took more than ${limit / 1000}s` : 'timed out'}`,
         ),
       }),
     },

@@ -34,7 +34,7 @@ const schemasByUnit: Readonly<Record<string, Schema>> = {
 };
 
 /** The metrics of these groups can have a subject, as in `messages:vote`. */
-const groupsWithSubjects = ['messages', 'bytes', 'services', 'api-load'];
+const groupsWithSubjects = new Set(['messages', 'bytes', 'services', 'api-load']);
 
 export function groupOf(name: string): string {
   return describeMetric(name).group;
@@ -59,7 +59,7 @@ export const boundsSchema: Schema = {
   ...schemaFor(metricNames),
   patternProperties: Object.fromEntries(
     metricNames
-      .filter((name) => groupsWithSubjects.includes(groupOf(name)))
+      .filter((name) => groupsWithSubjects.has(groupOf(name)))
       .map((name) => [`^${name.replace('.', '\\.')}:.`, amountSchemaOf(name)]),
   ),
 };

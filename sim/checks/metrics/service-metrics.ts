@@ -68,7 +68,7 @@ function readingsOf(report: ServiceReport): Readings {
     },
     'lost-requests': {
       value: lost,
-      cutShort: ongoing.some((one) => one.lost > 0) ? ongoingText : undefined,
+      cutShort,
       explain: (limit) =>
         breachOf(
           `${subject} lost ${lost} of its requests without a fault, more than ${limit}`,

@@ -154,6 +154,11 @@ export class ModelledContainer {
     );
   }
 
+  /** Whether a period of its behaviour's `fail` is in effect. */
+  get isFailing(): boolean {
+    return this.#context.plan.failures.some((failure) => isDuring(failure, this.#context.now()));
+  }
+
   /** Makes a probe pass, or fail as with a behaviour's `fail`. Undefined restores the container's own result. */
   setProbe(kind: ProbeKind, passes: boolean | undefined): void {
     this.#setProbes.set(kind, passes);

@@ -79,8 +79,20 @@ export function wrongOrder(
     diagnosis: blame(workload, {
       reason: `sidecar-${phase}-order`,
       cause,
-      remedy: `run ${callee.name} as an init container with restartPolicy: Always${isStart ? ' and a startupProbe' : ''}`,
+      ...orderAdvice(callee, isStart),
       details: { container: callee.name, assumed },
     }),
   };
+}
+
+/** A sidecar that has the advised settings is down for another reason, such as an exit. */
+function orderAdvice(
+  { name, restartPolicy, startupProbe }: Container,
+  isStart: boolean,
+): { readonly remedy?: string } {
+  if (restartPolicy !== 'Always')
+    return {
+      remedy: `run ${name} as an init container with restartPolicy: Always${isStart ? ' and a startupProbe' : ''}`,
+    };
+  return isStart && startupProbe === undefined ? { remedy: `add a startupProbe to ${name}` } : {};
 }

@@ -25,6 +25,8 @@ export interface RequestFailure {
   readonly status?: number | undefined;
   /** Set if the result of a request to another endpoint cannot be computed, but only tried. */
   readonly isOfServer?: boolean;
+  /** Set if a NetworkPolicy dropped the request. */
+  readonly isDenied?: boolean;
   /** Set if the server stopped while it had the request. */
   readonly isReset?: boolean;
   /** Set if too few of the Service's pods were up. */

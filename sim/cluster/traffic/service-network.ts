@@ -252,7 +252,7 @@ export class ServiceNetwork {
         denial !== undefined &&
         (selects(request.service, pod) || request.service.spec.selector === undefined)
       )
-        return { ...deniedByPolicy(denial, client, pod, port, this.state), isSilent: true };
+        return { ...deniedByPolicy(denial, client, pod, port, this.state), isSilent: true, isDenied: true };
     }
     if (server.model?.serves() === false || (fanOut === undefined && !server.facts.ready))
       return refused({ error: `${ip}:${port} responded with status 503`, status: 503 }, delayMillis);

@@ -186,7 +186,7 @@ describe('sim test', () => {
       ],
       { faults: 'rollout' },
     );
-    expect(found).toEqual(['absent: no-pods error simulated', 'lone: single-replica warning simulated']);
+    expect(found).toEqual(['absent: no-pods error simulated', 'lone: single-replica error simulated']);
   });
 
   it('explains a drain of members that have no budget and are published while down', async () => {
@@ -200,7 +200,7 @@ describe('sim test', () => {
       ],
       { faults: 'drain', service: ['store', 'peer'] },
     );
-    expect(found).toEqual(['peer: not-ready-published warning simulated', 'store: eviction error simulated']);
+    expect(found).toEqual(['peer: not-ready-published error simulated', 'store: eviction error simulated']);
     expect(fields[1]).toBe('publishNotReadyAddresses');
     expect(report.findings[0]).toMatchObject({
       message: expect.stringContaining('a drain evicted both'),
@@ -264,7 +264,7 @@ describe('sim test', () => {
         expect.stringMatching(/^(hen|egg): dependency warning inferred/),
         'hen: single-replica error simulated',
         'fox: service-port warning inferred',
-        'fox: single-replica warning simulated',
+        'fox: single-replica error simulated',
       ]),
     );
   });
@@ -316,7 +316,9 @@ describe('sim test', () => {
       'shared: security-context error simulated',
     ]);
     expect(fields).toEqual(['securityContext', 'securityContext']);
-    expect(report).toMatchObject({ verdict: 'passed', unusedBaseline: [] });
+    expect(report.findings).toMatchObject([{ isAccepted: true }, { isAccepted: true }]);
+    // No pod ran, so the test has measured nothing.
+    expect(report).toMatchObject({ outcome: 'incomplete', unusedBaseline: [] });
   });
 
   it('reports replicas that are not replaced while a zone is down', async () => {

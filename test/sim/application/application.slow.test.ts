@@ -349,7 +349,9 @@ describe('the report of sim test', () => {
     const [result] = measured('partial', 500);
     const lost = [
       {
-        services: [{ ...result, outages: [{ ...result.outages[0], reason: 'stopped-while-in-endpoints' }] }],
+        services: [
+          { ...result, outages: [{ ...result.outages[0], reason: 'stopped-while-in-endpoints', lost: 10 }] },
+        ],
       },
     ];
     expect(['9', '10'].map((maxLostRequests) => reportOf(lost, { maxLostRequests }).verdict)).toEqual([

@@ -68,6 +68,7 @@ function outage(name, reason, fields = {}) {
     startMillis: 0,
     endMillis: 27_600,
     failures: 5,
+    lost: /^(node|zone)-failure$/.test(reason) ? 0 : 5,
     ...fields,
   };
 }
@@ -189,12 +190,17 @@ describe('findings', () => {
   });
 
   it('leave a test incomplete if their cause is unknown, however short the outage', () => {
-    const { report } = summarize({ drain: [outage('pair', 'unknown', { endMillis: 100 })] });
+    const { report } = summarize({ drain: [outage('pair', 'unknown', { endMillis: 100, lost: 0 })] });
     expect(report).toMatchObject({
       verdict: 'failed',
       outcome: 'incomplete',
       findings: [{ severity: 'warning' }],
     });
+  });
+
+  it('fail a test for lost requests, whatever their cause', () => {
+    const { report } = summarize({ drain: [outage('pair', 'unknown', { endMillis: 100 })] });
+    expect(report).toMatchObject({ outcome: 'failed', findings: [{ severity: 'error' }] });
   });
 
   it('apply an explicit --max-outage to accepted risks', () => {

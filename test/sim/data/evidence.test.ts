@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { dataVerdictOf } from '../../../sim/checks/data/data-verdict.ts';
 import { countFaults } from '../../../sim/checks/evidence/fault-counts.ts';
-import { faultLine, withEvidence } from '../../../sim/checks/evidence/fault-verdict.ts';
+import { faultLine, withEvidence } from '../../../sim/live/fault-verdict.ts';
 import { Recovery } from '../../../sim/live/data/recovery.ts';
 import { isGap } from '../../../sim/scenario/effects.ts';
 

@@ -163,8 +163,8 @@ describe('the service workload', () => {
     expect(outagesOf('published', 'partial').at(-1)).toMatch(/the Service sets publishNotReadyAddresses$/);
   });
 
-  it('tries the other addresses of a headless Service', () => {
-    expect(resultOf('headless')).toMatchObject({ status: 'measured', failures: 0 });
+  it('tries one address of a headless Service', () => {
+    expect(resultOf('headless')).toMatchObject({ lost: 0, outages: [{ extent: 'partial' }] });
   });
 
   it('gives the reason why a Service was not measured', () => {
@@ -182,6 +182,7 @@ describe('the service workload', () => {
   it('fails the run at the start of an outage that exceeds the bound', () => {
     expect(report.violations).toMatchObject([
       { checker: 'longest-outage', objects: expect.arrayContaining(['Service default/front']) },
+      { checker: 'service-answers' },
     ]);
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 
 import { MetricDistributions } from '../../../sim/checks/metrics/distribution.ts';
-import { serviceMetrics } from '../../../sim/checks/metrics/service-metrics.ts';
+import { RunMeters } from '../../../sim/checks/metrics/run-meters.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { stepNeedsOf, withDependents } from '../../../sim/scenario/recording/step-needs.ts';
 import { simulate, simulateTwice } from '../../../sim/scenario/simulation.ts';
@@ -166,6 +166,8 @@ describe('metrics', () => {
     expect(causes).toContain('challenge');
   });
 
+  const serviceMetrics = (services) => new RunMeters().measure({ services, raft: 'none' }).fields.metrics;
+
   it('give a percentile that falls on a failed request the timeout', () => {
     const latency = { meanMillis: 5, percentileMillis: { p50: 4, p99: null }, timeoutMillis: 900 };
     const report = { status: 'measured', service: 'a/x', outages: [], latency };
@@ -173,10 +175,11 @@ describe('metrics', () => {
   });
 
   it('give the worst Service, and no availability to one that never responded', () => {
-    const measured = { status: 'measured', availability: 0.5, failures: 3, outages: [{}], outagesOmitted: 1 };
+    const measured = { status: 'measured', availability: 0.5, failures: 3, outagesOmitted: 1 };
+    const lasting = (endMillis) => [{ extent: 'full', startMillis: 0, endMillis }];
     const metrics = serviceMetrics([
-      { ...measured, service: 'a/x', longestOutageMillis: 7 },
-      { ...measured, service: 'a/y', longestOutageMillis: 9 },
+      { ...measured, service: 'a/x', outages: lasting(7) },
+      { ...measured, service: 'a/y', outages: lasting(9) },
       { status: 'never-answered', service: 'a/z' },
     ]);
     expect(metrics).toMatchObject({
@@ -190,7 +193,7 @@ describe('metrics', () => {
   it('have distributions over the runs that measured them', () => {
     const distributions = new MetricDistributions();
     for (let terms = 100; terms >= 1; terms--)
-      distributions.add({ terms, ...(terms === 1 && { commits: 7 }) });
+      distributions.add({ metrics: { terms, ...(terms === 1 && { commits: 7 }) } });
     expect(distributions.report()).toMatchObject({
       terms: { runs: 100, mean: 50.5, min: 1, p50: 50, p90: 90, p99: 99, max: 100 },
       commits: { runs: 1, mean: 7 },

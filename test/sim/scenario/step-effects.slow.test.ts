@@ -274,7 +274,10 @@ const bounds = { 'write-gap': '2s' };
 
 it.each([
   ['its clients stopped before `crash`', { ...store, timeline: [{ at: '6s', crash: host }] }],
-  ['did not write for 2', { ...store, timeline: [{ at: '4s', crash: host }], expect: { bounds } }],
+  [
+    'after the last acknowledged write',
+    { ...store, timeline: [{ at: '4s', crash: host }], expect: { bounds } },
+  ],
   [
     'starts with the first write',
     { ...store, timeline: [{ at: '0s', pause: { host, for: '2500ms' } }], expect: { bounds } },
@@ -293,7 +296,12 @@ it.each([
   ['no request was answered', { ...web, objects: [deployment(0), service], workload: clients }],
   [
     'starts with the first response',
-    { ...web, workload: clients, timeline: [{ at: '0s', restart: 'agents' }] },
+    {
+      ...web,
+      workload: clients,
+      behaviours: [{ image: 'web', cpu: [{ at: '1s', use: '1m' }] }],
+      timeline: [{ at: '0s', restart: 'agents' }],
+    },
   ],
   [
     'before the eviction',

@@ -20,7 +20,10 @@ const run = (scenario, seed) =>
  */
 function application(seed) {
   const { cluster, objects = [], timeline, behaviours = [] } = generateScenario(seed, 'cluster');
-  const service = objects.find(({ kind, metadata, spec }) => kind === 'Service' && !metadata.namespace && spec.selector && !spec.externalName);
+  const service = objects.find(
+    ({ kind, metadata, spec }) =>
+      kind === 'Service' && !metadata.namespace && spec.selector && !spec.externalName,
+  );
   if (service === undefined) return [];
   const { name } = service.metadata;
   const workload = objects.find(({ metadata, spec }) => metadata.name === name && spec?.template);
@@ -30,14 +33,26 @@ function application(seed) {
   const steps = timeline.filter((step) => isOwn(step) && isOperation(step) && !('delete' in step));
   const scenario = {
     name: 'generated',
-    cluster: { servers: 1, agents: cluster.agents, 'control-plane': 'lean', timing: 'fast', provider: cluster.provider },
+    cluster: {
+      servers: 1,
+      agents: cluster.agents,
+      'control-plane': 'lean',
+      timing: 'fast',
+      provider: cluster.provider,
+    },
     objects: objects.filter(
       ({ kind, metadata }) =>
-        !metadata.namespace && (metadata.name === name || ['ConfigMap', 'Secret', 'ServiceAccount', 'PriorityClass'].includes(kind)),
+        !metadata.namespace &&
+        !metadata.ownerReferences &&
+        (metadata.name === name || ['ConfigMap', 'Secret', 'ServiceAccount', 'PriorityClass'].includes(kind)),
     ),
-    behaviours: behaviours.filter(({ image }) => image?.includes(name)).map(({ exit: _, fail: __, ...rest }) => rest),
+    behaviours: behaviours
+      .filter(({ image }) => image?.includes(name))
+      .map(({ exit: _, fail: __, ...rest }) => rest),
     workload: { service: [{ name }] },
-    timeline: [...steps, { at: '+1s', rollout: { restart: { [workload.kind.toLowerCase()]: name } } }].map((step) => ({ ...step, expect: 'any' })),
+    timeline: [...steps, { at: '+1s', rollout: { restart: { [workload.kind.toLowerCase()]: name } } }].map(
+      (step) => ({ ...step, expect: 'any' }),
+    ),
     expect: { 'internal-rules': false },
     duration: '30s',
   };
@@ -71,7 +86,9 @@ it.each([...shareOf(stores, 12), ...shareOf(applications, 12)])(
     expect(limits.length).toBeGreaterThan(0);
     expect(bounded.verdict).toBe('failed');
     if (metrics.availability === 0) return;
-    expect(bounded.violations.map(({ checker }) => checker)).toEqual(expect.arrayContaining(limits.map(([name]) => name)));
+    expect(bounded.violations.map(({ checker }) => checker)).toEqual(
+      expect.arrayContaining(limits.map(([name]) => name)),
+    );
     expect(bounded.metrics).toEqual(metrics);
   },
 );
@@ -85,12 +102,14 @@ describe.each(shareOf(applications, 8))('the application of seed $seed', ({ seed
 
   it('keeps a complete pass when it runs three times as long', async () => {
     const { metrics } = await run(scenario, seed);
-    const bounds = { 'lost-requests': metrics['lost-requests'] ?? 0, 'longest-outage': `${Math.ceil(metrics['longest-outage'] ?? 0)}ms` };
+    const bounds = {
+      'lost-requests': metrics['lost-requests'] ?? 0,
+      'longest-outage': `${Math.ceil(metrics['longest-outage'] ?? 0)}ms`,
+    };
     const first = await run(withBounds(scenario, bounds), seed);
     const duration = `${Math.ceil(3 * Math.max(durationMillis(scenario.duration), first.simulatedMillis))}ms`;
     const longer = await run({ ...withBounds(scenario, bounds), duration }, seed);
     const isCompletePass = first.verdict === 'passed' && first.untested === undefined;
-    console.log('STAT', seed, first.verdict, first.untested, metrics['failed-requests'], first.simulatedMillis);
     expect(isCompletePass ? longer.violations : []).toEqual([]);
   });
 });

@@ -1,10 +1,10 @@
 /** Decides from the counts of the faults which steps and workloads have tested nothing, and formats those counts. */
 
-import { assert } from '../../../src/base/assert.ts';
-import { sum } from '../../../src/base/lists.ts';
-import { secondsText } from '../../engine/core/seconds-text.ts';
-import { itemEffect, type ItemEffect } from '../../scenario/effects.ts';
-import type { ClientCounts, FaultCounts } from './fault-counts.ts';
+import { assert } from '../../src/base/assert.ts';
+import { sum } from '../../src/base/lists.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
+import { itemEffect, type ItemEffect } from '../scenario/effects.ts';
+import type { ClientCounts, FaultCounts } from '../checks/evidence/fault-counts.ts';
 
 /** A shorter fault of links is within the normal variation of latency on a busy machine. */
 const linksMillisMin = 100;
