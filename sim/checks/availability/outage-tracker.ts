@@ -97,6 +97,10 @@ export class OutageTracker {
     this.#explainer = explainer;
   }
 
+  get firstAnswerMillis(): number | undefined {
+    return this.#firstAnswerMillis;
+  }
+
   get hasAnswer(): boolean {
     return this.#firstAnswerMillis !== undefined;
   }

@@ -36,8 +36,6 @@ import {
 
 /** After this many successes in an unchanged cluster, beyond some for each endpoint and node, requests are only counted. */
 const steadyRequestsMin = 50;
-/** A failure is compared with requests from at most this many other nodes. */
-const otherNodesMax = 3;
 
 /** The last hop of a request. */
 interface Plan extends Entry {
@@ -112,8 +110,12 @@ export class ServiceClient {
     };
     this.#diagnosis = new ServiceDiagnosis(() => this.#service!, context, entrance);
     this.#losses = new LostRequests(context, entrance);
-    this.#callers = new Callers(target, context);
     this.tracker = new OutageTracker(this.everyMillis, this.#diagnosis, rate !== undefined);
+    this.#callers = new Callers(target, context, {
+      tracker: this.tracker,
+      tested: () => (this.#port?.ok === true ? [this.#service!, this.#port.value] : undefined),
+      probe: (node) => this.#probe(node),
+    });
     this.path = isOutside(target) ? new OutsidePath(target, context) : undefined;
     const client = {
       policy: this.#policy,
@@ -135,14 +137,11 @@ export class ServiceClient {
       this.#successes = 0;
       this.#isSteady = false;
       this.#refresh();
-      this.#findCutOffNodes(nowMillis);
+      this.#callers.findCutOff();
     }
     if (this.#isSteady) return this.tracker.succeeded(nowMillis);
     if (this.#service === undefined) return;
-    for (const name of this.tracker.cutOffNodes) {
-      const node = this.#callerNodes.find((one) => one.name === name);
-      if (node === undefined || this.#respondsTo(node, nowMillis)) this.tracker.reconnected(name, nowMillis);
-    }
+    this.#callers.findReconnected(nowMillis);
     if (this.sender !== undefined && this.#isUp(nowMillis))
       return this.sender.send(nowMillis, this.everyMillis, this.#request);
     const plan = this.#plan(nowMillis);
@@ -158,7 +157,7 @@ export class ServiceClient {
       !this.path?.keptNodes.length &&
       !this.#isSplit &&
       this.tracker.cutOffNodes.length === 0 &&
-      this.#successes > steadyRequestsMin + (plan as Plan).published.length + 3 * this.#callerNodes.length;
+      this.#successes > steadyRequestsMin + (plan as Plan).published.length + 3 * this.#callers.nodes.length;
     this.#firstAnswerMillis = Math.min(this.#firstAnswerMillis, nowMillis);
     this.tracker.succeeded(nowMillis);
   }
@@ -203,52 +202,16 @@ export class ServiceClient {
     );
   }
 
-  get #callerNodes(): readonly Host[] {
-    return this.#port?.ok === true
-      ? this.#callers.nodes(this.#service!, this.#port.value, this.#firstAnswerMillis)
-      : [];
-  }
-
-  /** Reports whether any endpoint would respond to the callers on a node. */
-  #respondsTo(node: Host, nowMillis: number): boolean {
-    const plan = this.#plan(nowMillis, true, undefined, node);
-    return 'published' in plan && this.#send(plan, plan.endpoints, true) === undefined;
-  }
-
-  /** Notices at once when a node has no local endpoint, because in a large cluster its next request comes late. */
-  #findCutOffNodes(nowMillis: number): void {
-    const [service, port] = [this.#service!, this.#port];
-    if (!this.tracker.hasAnswer || this.path !== undefined || port?.ok !== true || !isNodeLocal(service))
-      return;
-    for (const node of this.#callerNodes) {
-      if (
-        this.tracker.cutOffNodes.includes(node.name) ||
-        this.#callers.hasEndpoint(node, service, port.value)
-      )
-        continue;
-      const plan = this.#plan(nowMillis, true, undefined, node);
-      const failure = 'published' in plan ? this.#send(plan, plan.endpoints, true) : undefined;
-      const request = failure && this.#describe(plan, failure, nowMillis);
-      if (request?.cutOffNode !== undefined) this.tracker.disconnected(request);
-    }
-  }
-
-  /** Reports whether the callers on another node get a response. Those beside an endpoint are the most likely to. */
-  #respondsElsewhere({ host, published }: Plan): boolean {
-    const { network } = this.#context;
-    const serving = new Set(published.map(({ ip }) => network.containersAt(ip)[0]?.facts.node));
-    const { true: near = [], false: far = [] } = Object.groupBy(
-      this.#callerNodes.filter((node) => node !== host),
-      ({ name }) => String(serving.has(name)),
-    );
-    return [...near, ...far]
-      .slice(0, otherNodesMax)
-      .some((node) => this.#respondsTo(node, network.world.now));
+  #probe(node: Host): (() => FailedRequest) | undefined {
+    const { now } = this.#context.network.world;
+    const plan = this.#plan(now, true, undefined, node);
+    const failure = 'published' in plan ? this.#send(plan, plan.endpoints, true) : plan;
+    return failure && (() => this.#describe(plan, failure, now));
   }
 
   #countLost(failures: Interval<Plan | RequestFailure>['failures'], sentMillis: number): number {
     // Only a fault leaves the callers without a node.
-    const hasNoNode = this.#port?.ok === true && this.#callerNodes.length === 0;
+    const hasNoNode = this.#callers.nodes.length === 0;
     if (!this.tracker.hasAnswer || hasNoNode) return 0;
     const { path } = this;
     const { faults } = this.#context;
@@ -558,13 +521,14 @@ export class ServiceClient {
       tried: tried.map(({ ip }) => ip),
       inRotation: [...new Set(inRotation.map(({ ip }) => ip))],
       isPartial: total === undefined,
-      ...(mayBeOfNode && this.#respondsElsewhere(plan) && { cutOffNode: plan.host.name }),
+      ...(mayBeOfNode &&
+        this.#callers.respondElsewhere(plan.host, published) && { cutOffNode: plan.host.name }),
     };
   }
 
   #chooseNode(service: Service, servicePort: ServicePort, retries: boolean): Host | undefined {
     const [{ clusterIP = 'None' }, { port }] = [service.spec, servicePort];
-    const [faultless, kept = []] = [this.#callerNodes, this.path?.keptNodes];
+    const [faultless, kept = []] = [this.#callers.nodes, this.path?.keptNodes];
     const healthy = kept.length === 0 || retries ? faultless : [...new Set([...faultless, ...kept])];
     if (healthy.length === 0) return undefined;
     const start = this.#random.integer(healthy.length);

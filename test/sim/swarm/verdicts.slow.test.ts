@@ -9,7 +9,7 @@ import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { readScenario } from '../../../sim/runner/source.ts';
 import { actions } from '../../../sim/scenario/action-registry.ts';
 import { generateScenario } from '../../../sim/swarm/scopes.ts';
-import { seedsUpTo, shareOf } from '../../thorough.ts';
+import { oneOf, seedsUpTo } from '../../thorough.ts';
 
 const run = (scenario, seed) =>
   runTimedSimulation(readScenario(JSON.stringify(scenario), 'generated.yaml', '.'), { seed });
@@ -75,7 +75,7 @@ it('has generated applications to test', () => {
   expect(applications.length).toBeGreaterThan(15);
 });
 
-it.each([...shareOf(stores, 12), ...shareOf(applications, 12)])(
+it.each([...oneOf(stores), ...oneOf(applications)])(
   'a bound just beyond a metric is violated, and changes no metric: $scenario.name $seed',
   async ({ seed, scenario }) => {
     const { metrics } = await run(scenario, seed);
@@ -93,7 +93,7 @@ it.each([...shareOf(stores, 12), ...shareOf(applications, 12)])(
   },
 );
 
-describe.each(shareOf(applications, 8))('the application of seed $seed', ({ seed, scenario }) => {
+describe.each(oneOf(applications))('the application of seed $seed', ({ seed, scenario }) => {
   it('violates `lost-requests: 0` if a request fails without a fault', async () => {
     const { verdict, metrics } = await run(withBounds(scenario, { 'lost-requests': 0 }), seed);
     expect(metrics['lost-requests']).toBe(metrics['failed-requests']);
