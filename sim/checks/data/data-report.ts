@@ -183,7 +183,7 @@ function observedText({ recoveryMillis, writesAfterRecovery, podsRead, podsUnrea
     recoveryMillis === undefined
       ? 'without a recovery'
       : `after the recovery from ${secondsText(recoveryMillis, 1)}`;
-  return `${recovery}: ${writesAfterRecovery} acknowledged, and ${podsRead} of ${podsRead + podsUnread.length} client pods read`;
+  return `${recovery}: ${writesAfterRecovery} final writes acknowledged, and ${podsRead} of ${podsRead + podsUnread.length} client pods read`;
 }
 
 function disagreementText({ reads, missingFromAll }: Disagreement): string {

@@ -19,9 +19,12 @@ export interface RecoveryOutcome {
 }
 
 export interface FinalCounts {
+  /** The acknowledged final writes, of which each client has at most one. */
   readonly writesAfterRecovery: number;
   /** Why there was none. */
   readonly writeProblem?: string;
+  /** The last error of a client that still exists, and none of whose writes was ever acknowledged. */
+  readonly clientProblem?: string;
   /** The number of client pods with a final read. */
   readonly podsRead: number;
   readonly podsUnread: readonly string[];
@@ -70,6 +73,8 @@ export function dataVerdictOf(kind: 'set' | 'register', counts: DataCounts): Dat
     return { gap: `no write was acknowledged during the timeline: ${timelineProblem}` };
   if (kind === 'register' && counts.readsInTimeline === 0)
     return { gap: `no read succeeded during the timeline: ${timelineProblem}` };
+  if (counts.clientProblem !== undefined)
+    return { gap: `a client had no acknowledged write in the whole run: ${counts.clientProblem}` };
   if (stoppedAfter !== undefined)
     return { gap: `its clients stopped after ${stoppedAfter} commands; increase \`every\`` };
   return {};

@@ -12,7 +12,7 @@
 import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { linesOf, type DataOperation } from '../../checks/data/data-history.ts';
+import { isAcknowledged, isWrite, linesOf, type DataOperation } from '../../checks/data/data-history.ts';
 import type { FinalCounts } from '../../checks/data/data-verdict.ts';
 import { compareSet, FinalRounds, type SetComparison, type SetRead } from '../../checks/data/set-checker.ts';
 import { selectsPod } from '../../cluster/admin/pod-selection.ts';
@@ -130,10 +130,12 @@ export class DataWorkload {
     const writeProblem = this.#lastProblem;
     const { read, unread } = await this.#readFinally(withinMillis);
     if (this.#isClosed) return undefined;
+    const clientProblem = this.#findClientProblem();
     return {
       writesAfterRecovery,
       podsRead: read,
       podsUnread: unread,
+      ...(clientProblem !== undefined && { clientProblem }),
       ...(isFull && { stoppedAfter: operationsMax }),
       ...(writesAfterRecovery === 0 && { writeProblem }),
       ...((unread.length > 0 || read === 0) && { readProblem: this.#lastProblem }),
@@ -143,6 +145,17 @@ export class DataWorkload {
   close(): void {
     this.#isClosed = this.#isStopped = true;
     for (const client of this.#clients.values()) client.close();
+  }
+
+  /** It ignores a pod that is gone, because that may have existed only during an outage. */
+  #findClientProblem(): string | undefined {
+    const writes = Map.groupBy(this.history.filter(isWrite), ({ pod }) => pod);
+    const failed = this.#clients
+      .values()
+      .map(({ name }) => writes.get(name))
+      .find((own) => own?.some(isAcknowledged) === false)
+      ?.at(-1);
+    return failed && `\`${writeKeys[this.entry.kind]}\` in ${failed.pod} ${failed.error}`;
   }
 
   async #openAll(): Promise<boolean> {

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
+import { dataLines, dataReportOf } from '../../../sim/checks/data/data-report.ts';
 import { countTimeline, dataVerdictOf } from '../../../sim/checks/data/data-verdict.ts';
 import { checkRegister } from '../../../sim/checks/data/register-checker.ts';
 import { DataWorkload } from '../../../sim/live/data/data-workload.ts';
@@ -135,6 +136,10 @@ it.each([
   [{ add: () => err('exited with 1: hunter2') }, /did not work .* `add` in .* exited with 1: redacted$/],
   [{ pods: () => [] }, /no running pod matches/],
   [
+    { add: ({ pod }) => (pod === 'b' ? err('refused') : undefined) },
+    /^a client had no acknowledged write in the whole run: `add` in default\/b refused$/,
+  ],
+  [
     { read: () => (Date.now() > 1000 ? err('timed out') : undefined) },
     /^it had no final read in default\/a, default\/b: `read` in .* timed out$/,
   ],
@@ -171,6 +176,13 @@ it('starts only when the shells of all pods run', async () => {
   });
   expect(result).toMatchObject({ gap: undefined, counts: { podsRead: 2, podsUnread: [] } });
   expect(result.startMillis).toBeGreaterThan(18_000);
+});
+
+it('reports the final writes as such', async () => {
+  const observed = { ...(await run({})).counts, recoveryMillis: 1000 };
+  expect(dataLines(dataReportOf('set', [], [], { observed })).at(-1)).toBe(
+    '  after the recovery from 1.0 s: 2 final writes acknowledged, and 2 of 2 client pods read',
+  );
 });
 
 it('fails if no write is acknowledged after the recovery', async () => {
