@@ -60,7 +60,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
       parse(short.replace('timeline: []', `timeline: ${steps}`)),
     );
     expect(violations).toEqual([]);
-    expect(gaps).toMatchObject([{ name: 'a crash kept the unsynced writes of the store' }]);
+    expect(gaps).toMatchObject([{ id: 'a crash kept the unsynced writes of the store' }]);
   });
 
   it('detects a write that was acknowledged but never sent', async () => {
