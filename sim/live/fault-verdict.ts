@@ -3,11 +3,12 @@
 import { assert } from '../../src/base/assert.ts';
 import { sum } from '../../src/base/lists.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
-import { itemEffect, type ItemEffect } from '../scenario/effects.ts';
+import { isGap, itemEffect, type ItemEffect } from '../scenario/effects.ts';
 import type { ClientCounts, FaultCounts } from '../checks/evidence/fault-counts.ts';
 
 /** A shorter fault of links is within the normal variation of latency on a busy machine. */
 const linksMillisMin = 100;
+const containersShownMax = 4;
 
 /** Takes the effect from each item that the counts do not support. The steps are first, in the order of the timeline. */
 export function withEvidence(
@@ -24,6 +25,29 @@ export function withEvidence(
     // A remedy may make an operation harmless, but a fault that misses has not tested the remedy.
     return itemEffect(fault!.kind === 'operation' ? item : { ...item, isOptional: false }, reason);
   });
+}
+
+/**
+ * Takes the effect from the first step if the timeline has left the application undisturbed. A timeline with a fault
+ * other than `exec` needs no such check, because that fault must hit the application itself.
+ */
+export function withTimelineEvidence(
+  effects: readonly ItemEffect[],
+  faults: readonly FaultCounts[],
+  isDisturbed: boolean,
+): readonly ItemEffect[] {
+  const steps = effects.filter(({ kind }) => kind === 'step');
+  const [first] = steps;
+  if (
+    first === undefined ||
+    isDisturbed ||
+    steps.some(isGap) ||
+    faults.some(({ kind }) => kind !== 'command')
+  )
+    return effects;
+  const reason =
+    'no step stopped or replaced a process of the application, and no command of a client failed during `exec`; add a fault such as `kill-containers`';
+  return effects.with(0, itemEffect({ ...first, isOptional: false }, reason));
 }
 
 /** Returns why a fault has not tested the application. */
@@ -58,11 +82,18 @@ export function faultLine({
   untilMillis,
   packets,
   processes,
+  containers,
   clients,
 }: FaultCounts): string {
-  const hits = `${packets} packets and ${processes} processes of the application`;
+  const hits = `${packets} packets and ${processes} processes of the application${containersText(containers)}`;
   const during = `${secondsText(fromMillis, 1)} to ${secondsText(untilMillis, 1)}`;
   return `\`${action}\` (line ${line}, ${during}): ${hits}; ${clientsText(clients)}`;
+}
+
+function containersText(names: readonly string[]): string {
+  if (names.length === 0) return '';
+  const more = names.length - containersShownMax;
+  return ` (${names.slice(0, containersShownMax).join(', ')}${more > 0 ? ` and ${more} more` : ''})`;
 }
 
 function clientsText(clients: readonly ClientCounts[]): string {

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { nodeCommand } from '../../src/platform/os/process/signals.ts';
 import type { TargetHost } from '../engine/fault-target.ts';
 import { outsideHost } from '../checks/availability/service-workload.ts';
-import { countFaults } from '../checks/evidence/fault-counts.ts';
-import { withEvidence } from './fault-verdict.ts';
+import { countFaults, hasDisturbed } from '../checks/evidence/fault-counts.ts';
+import { dataEntriesOf } from '../scenario/workloads/data-workloads.ts';
+import { withEvidence, withTimelineEvidence } from './fault-verdict.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
@@ -289,7 +290,10 @@ class LiveRun {
     const all = [...checkers, ...expectations.checkers];
     const observations = this.#results.find((one) => one.observations)?.observations;
     const clients = this.#results.flatMap((one) => one.clients ?? []);
-    const evidence = observations && countFaults({ ...observations, clients });
+    const observed = observations && { ...observations, clients };
+    const evidence = observed && countFaults(observed);
+    const isUndisturbed =
+      observed !== undefined && dataEntriesOf(workload).length > 0 && !hasDisturbed(observed);
     const redact = (text: string): string => this.#record?.redact(text) ?? text;
     const violations = [
       ...this.#violations,
@@ -308,7 +312,11 @@ class LiveRun {
       violations: violations.map(withCheckerRequirement),
       ...coverageOf(all, violations, expectations.emptySelections, this.#scenario, {
         effects: expect.checksEffects
-          ? withEvidence(this.#effects(all, skippedCheckers, measured), evidence ?? [])
+          ? withTimelineEvidence(
+              withEvidence(this.#effects(all, skippedCheckers, measured), evidence ?? []),
+              evidence ?? [],
+              !isUndisturbed,
+            )
           : undefined,
         bounds: bounds.results,
         gaps: [...this.#gaps, ...bus.state.gaps],

@@ -1,7 +1,7 @@
 /** Counts what each fault has hit, and which clients ran during it. */
 
-import { DisjointSets } from '../../../src/base/disjoint-sets.ts';
 import { sum } from '../../../src/base/lists.ts';
+import { applicationOf, callersOf } from './application.ts';
 import type { Observations, ObservedClient, ObservedFault, ProcessEvent } from './observations.ts';
 
 export interface ClientCounts {
@@ -21,6 +21,8 @@ export interface FaultCounts extends Pick<
   /** The application's packets and processes that it has hit. */
   readonly packets: number;
   readonly processes: number;
+  /** The containers of those processes, as POD/CONTAINER. */
+  readonly containers: readonly string[];
   /** Set if it has hit a server that a workload for the store or the API uses. */
   readonly hitsServers?: true;
   readonly clients: readonly ClientCounts[];
@@ -32,18 +34,25 @@ const leadMillis = 1000;
 const clientStartMillis = 3000;
 
 export function countFaults(observed: Observations): readonly FaultCounts[] {
-  const { faults, events, clients, servers, testsServers } = observed;
+  const { faults, clients, servers, testsServers } = observed;
   const isApplication = applicationOf(observed);
-  const hits = events.filter(({ pod, peers }) => isApplication(pod) && (peers?.some(isApplication) ?? true));
+  const isCaller = callersOf(observed);
+  const hits = hitsOf(observed);
   return faults.map((fault) => {
     const { hosts, flows, fromMillis, untilMillis, ...step } = fault;
-    const own = flows.filter(({ from, to }) => isApplication(from) || isApplication(to));
+    // A failed command shows that the clients may depend on a caller, such as a synchronous replica.
+    const countsCallers = hasFailedCommand(clients, fault);
+    const own = flows.filter(
+      ({ from, to }) => [from, to].some(isApplication) && (countsCallers || ![from, to].some(isCaller)),
+    );
+    const caused = hits.filter((event) => causesOf(event, faults).includes(fault));
     return {
       ...step,
       fromMillis: Math.round(fromMillis),
       untilMillis: Math.round(untilMillis),
       packets: sum(own.map(({ packets }) => packets)),
-      processes: hits.filter((event) => causesOf(event, faults).includes(fault)).length,
+      processes: caused.length,
+      containers: [...new Set(caused.flatMap(({ container }) => container ?? []))],
       ...(testsServers && hosts.some((host) => servers.includes(host)) && { hitsServers: true as const }),
       clients: [...Map.groupBy(clients, ({ workload }) => workload)].map(([workload, all]) => {
         const absent = all.filter((client) => !hasRun(client, fault));
@@ -56,13 +65,29 @@ export function countFaults(observed: Observations): readonly FaultCounts[] {
   });
 }
 
-/** The application is the pods of the clients and of their Services, and all that are tied to them, directly or not. */
-function applicationOf({ clients, backends, ties }: Observations): (pod: string | undefined) => boolean {
-  const groups = new DisjointSets<string>();
-  for (const [a, b] of ties) groups.join(a, b);
-  const seeds = [...backends, ...clients.flatMap(({ podUid }) => podUid ?? [])];
-  const roots = new Set(seeds.map((pod) => groups.find(pod)));
-  return (pod) => pod !== undefined && roots.has(groups.find(pod));
+/** Reports whether a process of the application was hit at any time, or a client's command failed during a fault. */
+export function hasDisturbed(observed: Observations): boolean {
+  const { faults, clients } = observed;
+  return hitsOf(observed).length > 0 || faults.some((fault) => hasFailedCommand(clients, fault));
+}
+
+function hitsOf(observed: Observations): readonly ProcessEvent[] {
+  const isApplication = applicationOf(observed);
+  return observed.events.filter(
+    ({ pod, peers }) => isApplication(pod) && (peers?.some(isApplication) ?? true),
+  );
+}
+
+function hasFailedCommand(
+  clients: readonly ObservedClient[],
+  { fromMillis, untilMillis }: ObservedFault,
+): boolean {
+  return clients.some(({ commands }) =>
+    commands.some(
+      ({ error, invokedMillis, completedMillis }) =>
+        error !== undefined && invokedMillis <= untilMillis && completedMillis >= fromMillis,
+    ),
+  );
 }
 
 /** An operation goes on in the background. Of the other steps, only the latest that reaches the node has caused the event. */

@@ -34,6 +34,10 @@ export interface ProcessEvent {
   readonly atMillis: number;
   readonly pod: string;
   readonly node: string;
+  /** As POD/CONTAINER, by their names. A creation has none. */
+  readonly container?: string;
+  /** The UID of the claim that is full. */
+  readonly claim?: string;
   readonly isCreation?: true;
   /** Set if only the traffic with these pods is affected. */
   readonly peers?: readonly string[];
@@ -45,7 +49,11 @@ export interface ObservedClient {
   readonly name: string;
   /** Undefined for the client of a Service. */
   readonly podUid?: string;
-  readonly commands: readonly { readonly invokedMillis: number; readonly completedMillis: number }[];
+  readonly commands: readonly {
+    readonly invokedMillis: number;
+    readonly completedMillis: number;
+    readonly error?: string;
+  }[];
 }
 
 export interface Observations {
@@ -58,6 +66,8 @@ export interface Observations {
   readonly backends: readonly string[];
   /** Two pods that have exchanged packets, or a pod with its workload or with a shared volume. */
   readonly ties: readonly (readonly [string, string])[];
+  /** A pod, and one to which it has opened a TCP connection. */
+  readonly connections: readonly (readonly [string, string])[];
   /** Whether the scenario also has a workload for the store or the API, which a fault of the servers tests. */
   readonly testsServers: boolean;
   readonly servers: readonly string[];

@@ -65,12 +65,18 @@ export function commandAccessOf({ scenario, cluster, bus }: LiveAccess): Command
   };
 }
 
+/** Returns the container that a command runs in, with the default of `kubectl exec`. */
+export function containerNameOf({ metadata, spec }: Pod, container: string | undefined): string {
+  return (
+    container ?? metadata.annotations?.['kubectl.kubernetes.io/default-container'] ?? spec.containers[0]!.name
+  );
+}
+
 /** Requests go to the kubelet and not to an API server, so that they reach a node that is cut off. */
 function kubeletExec({ network }: Platform, endpointOf: KubeletEndpoint): ContainerExec {
   return async ({ pod, container, command, hasInput, output }) => {
-    const { namespace, name, annotations } = pod.metadata;
-    const chosen =
-      container ?? annotations?.['kubectl.kubernetes.io/default-container'] ?? pod.spec.containers[0]!.name;
+    const { namespace, name } = pod.metadata;
+    const chosen = containerNameOf(pod, container);
     const query = new URLSearchParams({ input: String(hasInput), output: 'true', error: 'true' });
     for (const word of command) query.append('command', word);
     const path = `/exec/${namespace}/${name}/${encodeURIComponent(chosen)}?${query.toString()}`;

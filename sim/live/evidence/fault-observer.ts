@@ -23,6 +23,7 @@ import type { CreateParts, LiveAccess, LivePart, PartResult } from '../live-acce
 import { faultKindOf } from './fault-kind.ts';
 import { PacketCounter, type CountedPackets } from './packet-counter.ts';
 import { PodObserver } from './pod-observer.ts';
+import { findEmptyClaims, findIdleContainers } from './unused-parts.ts';
 
 const scanMillis = 50;
 /** While a fault is open, packets are counted this often, because a host that crashes loses its count. */
@@ -37,6 +38,9 @@ interface OpenFault {
   /** The state of each link before the step. */
   readonly before: ReadonlyMap<HostPath, string>;
   readonly links: Set<HostPath>;
+  /** The UIDs of the claims that were full before the step, and of those that it has filled. */
+  readonly fullBefore: ReadonlySet<string>;
+  filled: readonly string[];
   readonly flows: Map<string, Flow>;
   hosts: readonly string[];
   /** Undefined while the step is being performed. */
@@ -58,6 +62,8 @@ class FaultObserver implements LivePart {
   /** In the order of their starts. */
   readonly #faults = new Map<Step, OpenFault>();
   readonly #open = new Set<OpenFault>();
+  readonly #connections = new Map<string, readonly [string, string]>();
+  #idleContainers: ReadonlySet<string | undefined> = new Set();
   readonly #failure = Promise.withResolvers<never>();
   #counting: Promise<void> = Promise.resolve();
   /** When the last count ended. Infinity while one is pending. */
@@ -79,6 +85,7 @@ class FaultObserver implements LivePart {
 
   async prepare(): Promise<boolean> {
     this.#pods.scan();
+    this.#idleContainers = await findIdleContainers(this.#live);
     await this.#counting;
     return true;
   }
@@ -100,7 +107,8 @@ class FaultObserver implements LivePart {
     const { now, fabric } = this.#live.cluster;
     const before = new Map([...fabric.paths()].map((path) => [path, stateOf(path)]));
     const fault = { step, kind, fromMillis: now, untilMillis: now, before, hosts: [], isUncounted: true };
-    this.#faults.set(step, { ...fault, links: new Set(), flows: new Map() });
+    const fullBefore = new Set(this.#live.bus.state.fullClaims.keys());
+    this.#faults.set(step, { ...fault, fullBefore, filled: [], links: new Set(), flows: new Map() });
     this.#open.add(this.#faults.get(step)!);
   }
 
@@ -113,6 +121,7 @@ class FaultObserver implements LivePart {
     this.#scan();
     if (fault === undefined) return;
     fault.hosts = performed?.hosts.map(({ name }) => name) ?? [];
+    fault.filled = [...this.#live.bus.state.fullClaims.keys()].filter((uid) => !fault.fullBefore.has(uid));
     fault.performedMillis = this.#live.cluster.now;
   }
 
@@ -138,11 +147,20 @@ class FaultObserver implements LivePart {
     // Without packets, any pod may belong to the application.
     if (this.#problem !== undefined)
       for (const { metadata } of this.#live.bus.state.list(pods)) this.#pods.tie(metadata.uid, outsideHost);
-    const { backends, ...ofPods } = this.#pods.observations;
+    const { backends, events, ...ofPods } = this.#pods.observations;
+    const emptyClaims = await findEmptyClaims(
+      this.#live,
+      new Set(events.flatMap(({ claim }) => claim ?? [])),
+    );
     const hasOutside = scenario.workload.service?.some(isOutside) === true;
     return {
       observations: {
         ...ofPods,
+        events: events.filter(
+          ({ container, claim = '' }) => !this.#idleContainers.has(container) && !emptyClaims.has(claim),
+        ),
+        // A proxy of outside requests may appear only to open connections, because their source is translated.
+        connections: hasOutside ? [] : [...this.#connections.values()],
         faults,
         backends: hasOutside ? [...backends, outsideHost] : backends,
         servers: cluster.members.map(({ name }) => name),
@@ -168,13 +186,14 @@ class FaultObserver implements LivePart {
     for (const fault of ended) this.#open.delete(fault);
   }
 
-  #isActive({ links, hosts, performedMillis }: OpenFault): boolean {
+  #isActive({ links, hosts, filled, performedMillis }: OpenFault): boolean {
     const { cluster, bus } = this.#live;
     if (performedMillis === undefined) return true;
     if (links.size > 0) return links.values().some((path) => path.isBlocked || isDegraded(path));
     return (
       cluster.now < performedMillis + reactionMillis ||
       hosts.some((name) => this.#isUnavailable(name)) ||
+      filled.some((uid) => bus.state.fullClaims.has(uid)) ||
       whyUnsettled(bus.state) !== undefined
     );
   }
@@ -226,8 +245,11 @@ class FaultObserver implements LivePart {
     const [from, to] = [counted.from, counted.to].map((address) =>
       hostAt(address) === outsideHost ? outsideHost : this.#pods.podAt(address)?.metadata.uid,
     );
-    if (from !== undefined && to !== undefined) this.#pods.tie(from, to);
-    if (receiver === undefined || receiver === sender) return;
+    if (from !== undefined && to !== undefined) {
+      this.#pods.tie(from, to);
+      if (counted.areOpening) this.#connections.set(`${from} ${to}`, [from, to]);
+    }
+    if (counted.areOpening || receiver === undefined || receiver === sender) return;
     for (const { fault, hosts } of open) {
       const isOnLink = fault.links
         .values()

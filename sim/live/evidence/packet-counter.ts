@@ -10,6 +10,8 @@ export interface CountedPackets {
   readonly from: string;
   readonly to: string;
   readonly packets: number;
+  /** Whether these are the packets that open TCP connections. Another count includes them too. */
+  readonly areOpening: boolean;
 }
 
 const table = 'drydock-evidence';
@@ -17,24 +19,27 @@ const table = 'drydock-evidence';
 const pairsMax = 65_535;
 /** The family `bridge` sees the packets between two pods of one node. */
 const hooks = { ip: ['forward', 'output'], bridge: ['forward'] };
+const pair = '{ ip saddr . ip daddr counter }';
 
 const installScript = Object.entries(hooks)
   .flatMap(([family, names]) => [
     `table ${family} ${table}`,
     `delete table ${family} ${table}`,
     `table ${family} ${table} {`,
-    `set sent { type ipv4_addr . ipv4_addr; flags dynamic; size ${pairsMax}; }`,
+    ...['sent', 'opening'].map(
+      (set) => `set ${set} { type ipv4_addr . ipv4_addr; flags dynamic; size ${pairsMax}; }`,
+    ),
     ...names.map(
       (hook) =>
-        `chain ${hook} { type filter hook ${hook} priority -20; update @sent { ip saddr . ip daddr counter }; }`,
+        `chain ${hook} { type filter hook ${hook} priority -20; update @sent ${pair}; tcp flags & (syn | ack) == syn update @opening ${pair}; }`,
     ),
     '}\n',
   ])
   .join('\n');
 
-/** nft cannot list the sets of two families in one command. */
+/** nft cannot list the tables of two families in one command. */
 const listScript = Object.keys(hooks)
-  .map((family) => `nft list set ${family} ${table} sent`)
+  .map((family) => `nft list table ${family} ${table}`)
   .join('\n');
 
 /** It enters only the host's network, so it also works while the host is paused. */
@@ -56,20 +61,22 @@ export class PacketCounter {
     if (!host.isUp) return [];
     const { networkPrefix, initPid } = host;
     const { code, stdout } = await runCommand([...networkPrefix, 'sh', '-ec', listScript]);
-    if (code === 0) return stdout.split('table ').flatMap((listing, i) => this.#newIn(listing, i));
+    if (code === 0) return stdout.split('set ').flatMap((listing, i) => this.#newIn(listing, i));
     if (!isSameBoot(host, initPid)) return [];
     this.#taken.clear();
     const failure = failureOf(await runCommand([...networkPrefix, 'nft', '-f', '-'], installScript));
     return failure !== undefined && isSameBoot(host, initPid) ? failure : [];
   }
 
-  #newIn(listing: string, family: number): readonly CountedPackets[] {
+  #newIn(listing: string, set: number): readonly CountedPackets[] {
     return [...listing.matchAll(/([\d.]+) \. ([\d.]+) counter packets (\d+)/g)].flatMap(
       ([, from, to, count]) => {
-        const key = `${family} ${from} ${to}`;
+        const key = `${set} ${from} ${to}`;
         const packets = Number(count) - (this.#taken.get(key) ?? 0);
         this.#taken.set(key, Number(count));
-        return packets > 0 ? { from: from!, to: to!, packets } : [];
+        return packets > 0
+          ? { from: from!, to: to!, packets, areOpening: listing.startsWith('opening') }
+          : [];
       },
     );
   }

@@ -4,7 +4,7 @@ import { mapOf } from '../../../src/api/formats/json.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { endpointSlices, persistentVolumeClaims, pods } from '../../../src/client/resources.ts';
 import type { Observations, ProcessEvent } from '../../checks/evidence/observations.ts';
-import { isKind, type ClusterState } from '../../cluster/cluster-state.ts';
+import { isKind, type ClusterState, type ContainerProcess } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import type { LiveAccess } from '../live-access.ts';
@@ -49,7 +49,7 @@ export class PodObserver implements Checker {
 
   observe(observation: Observation): undefined {
     if (observation.type === 'container-changed' && observation.change === 'ended') {
-      this.#add({ pod: observation.process.podUid, node: observation.process.node });
+      this.#add(eventOf(observation.process));
       this.#setUp(observation.process.podUid, false);
     }
     if (observation.type !== 'object-changed' || !isKind(observation.object, pods)) return;
@@ -70,11 +70,15 @@ export class PodObserver implements Checker {
     const state = this.#state;
     const impaired = new Map<unknown, ReadonlySet<string>>();
     const all = state.list(pods);
-    const impair = (fault: unknown, affects: (pod: Pod) => boolean, peers?: ReadonlySet<string>): void => {
+    const impair = (
+      fault: unknown,
+      affects: (pod: Pod) => boolean,
+      more?: Pick<ProcessEvent, 'peers' | 'claim'>,
+    ): void => {
       const victims = all.filter(affects).map(({ metadata }) => metadata.uid);
-      for (const { podUid: pod, node } of victims.flatMap((uid) => state.containers(uid)))
-        if (this.#impaired.get(fault)?.has(pod) !== true)
-          this.#add({ pod, node, ...(peers && { peers: [...peers] }) });
+      for (const process of victims.flatMap((uid) => state.containers(uid)))
+        if (this.#impaired.get(fault)?.has(process.podUid) !== true)
+          this.#add({ ...eventOf(process), ...more });
       impaired.set(fault, new Set(victims));
     };
     const paused = this.#live.cluster.agents.filter(({ pausedUntilMillis }) => pausedUntilMillis > 0);
@@ -82,16 +86,19 @@ export class PodObserver implements Checker {
     for (const { name, isDiskFull } of this.#live.cluster.agents)
       if (isDiskFull) impair(`full ${name}`, ({ spec }) => spec.nodeName === name);
     for (const uid of state.fullClaims.keys())
-      impair(uid, (pod) =>
-        claimsOf(pod).some(
-          (name) => state.get(persistentVolumeClaims, pod.metadata.namespace, name)?.metadata.uid === uid,
-        ),
+      impair(
+        uid,
+        (pod) =>
+          claimsOf(pod).some(
+            (name) => state.get(persistentVolumeClaims, pod.metadata.namespace, name)?.metadata.uid === uid,
+          ),
+        { claim: uid },
       );
     for (const fault of state.podNetwork.active)
       impair(
         fault,
         ({ metadata }) => (fault.from ?? fault.to)?.has(metadata.uid) === true,
-        fault.from && fault.to,
+        fault.from && fault.to && { peers: [...fault.to] },
       );
     this.#impaired = impaired;
     for (const { metadata, spec } of all) {
@@ -129,6 +136,10 @@ export class PodObserver implements Checker {
     const { now } = this.#live.cluster;
     if (now > 0 && this.#events.length < eventsMax) this.#events.push({ ...event, atMillis: now });
   }
+}
+
+function eventOf({ podUid, node, pod, container }: ContainerProcess): Omit<ProcessEvent, 'atMillis'> {
+  return { pod: podUid, node, container: `${pod}/${container}` };
 }
 
 function claimsOf({ metadata, spec }: Pod): readonly string[] {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { dataVerdictOf } from '../../../sim/checks/data/data-verdict.ts';
-import { countFaults } from '../../../sim/checks/evidence/fault-counts.ts';
-import { faultLine, withEvidence } from '../../../sim/live/fault-verdict.ts';
+import { countFaults, hasDisturbed } from '../../../sim/checks/evidence/fault-counts.ts';
+import { faultLine, withEvidence, withTimelineEvidence } from '../../../sim/live/fault-verdict.ts';
 import { Recovery } from '../../../sim/live/data/recovery.ts';
 import { isGap } from '../../../sim/scenario/effects.ts';
 
@@ -19,6 +19,11 @@ const client = (name, sent = commands(0, 20_000)) => ({
   podUid: name,
   commands: sent,
 });
+const failingAt = (millis) =>
+  client('a', [
+    ...commands(0, 20_000),
+    { invokedMillis: millis, completedMillis: millis + 10, error: 'refused' },
+  ]);
 const during = { fromMillis: 5000, untilMillis: 10_000, hosts: [], flows: [] };
 const cut = (...flows) => ({
   ...during,
@@ -31,7 +36,7 @@ const ended = (pod, more?) => ({ atMillis: 5010, pod, node: 'agent-1', ...more }
 
 /** The client `a` uses `db`, which replicates to `replica`. Nothing uses `other`. */
 function check(faults, more?) {
-  const counts = countFaults({
+  const observed = {
     faults: faults.map((fault, index) => ({ ...fault, index, line: index + 1 })),
     events: [],
     clients: [client('a')],
@@ -41,10 +46,12 @@ function check(faults, more?) {
       ['a', 'db'],
       ['replica', 'db'],
     ],
+    connections: [],
     servers: ['server-1'],
     testsServers: false,
     ...more,
-  });
+  };
+  const counts = countFaults(observed);
   const items = [
     ...faults.map(({ action }) => ({ kind: 'step', name: action })),
     { kind: 'expectation', name: 'set' },
@@ -54,7 +61,11 @@ function check(faults, more?) {
     items.map((item) => ({ ...item, tookEffect: true })),
     counts,
   );
-  return { counts, gaps: effects.flatMap(({ name, reason }) => (reason ? `${name}: ${reason}` : [])) };
+  return {
+    observed,
+    counts,
+    gaps: effects.flatMap(({ name, reason }) => (reason ? `${name}: ${reason}` : [])),
+  };
 }
 
 const missed = (action) => [expect.stringMatching(`^${action}: it hit no packet and no process`)];
@@ -73,6 +84,22 @@ describe('a fault', () => {
 
   it('counts the packets for the backends of a Service', () => {
     expect(check([cut([undefined, 'other'])], { backends: ['other'] }).gaps).toEqual([]);
+  });
+
+  it('does not count the packets of a pod that only connects to the application, unless a command fails', () => {
+    const fault = cut(['replica', 'db'], ['db', 'replica'], ['replica', undefined]);
+    const connections = [
+      ['a', 'db'],
+      ['replica', 'db'],
+    ];
+    expect(check([fault], { connections }).gaps).toEqual(missed('cut'));
+    expect(check([fault], { connections: [...connections, ['db', 'replica']] }).gaps).toEqual([]);
+    expect(check([fault], { connections, clients: [failingAt(6000)] }).gaps).toEqual([]);
+  });
+
+  it('names the containers that it has hit', () => {
+    const { counts } = check([kill()], { events: [ended('db', { container: 'db-0/redis' })] });
+    expect(faultLine(counts[0])).toContain('1 processes of the application (db-0/redis);');
   });
 
   it('needs more than an instant', () => {
@@ -107,6 +134,30 @@ describe('a fault', () => {
     const crash = kill({ action: 'crash', hosts: ['server-1'] });
     expect(check([crash]).gaps).toEqual(missed('crash'));
     expect(check([crash], { testsServers: true }).gaps).toEqual([]);
+  });
+});
+
+describe('a timeline', () => {
+  const exec = kill({ action: 'exec', kind: 'command' });
+  function gapsOf(faults, more?) {
+    const step = { kind: 'step', name: faults[0]?.action ?? 'patch', tookEffect: true };
+    const { observed, counts } = check(faults, more);
+    return withTimelineEvidence([step], counts, hasDisturbed(observed)).filter(isGap);
+  }
+
+  it('is a gap if none of its steps has affected the application', () => {
+    const gap = [{ reason: expect.stringMatching(/^no step stopped or replaced a process/) }];
+    expect(gapsOf([])).toMatchObject(gap);
+    expect(gapsOf([exec], { events: [ended('other')], clients: [failingAt(2000)] })).toMatchObject(gap);
+  });
+
+  it('needs one process, or one command that fails during `exec`', () => {
+    expect(gapsOf([], { events: [ended('db')] })).toEqual([]);
+    expect(gapsOf([exec], { clients: [failingAt(6000)] })).toEqual([]);
+  });
+
+  it('leaves a fault to its own gap', () => {
+    expect(gapsOf([cut()])).toEqual([]);
   });
 });
 
