@@ -41,7 +41,7 @@ describe('the manual', requires('bash'), () => {
     expect(stdout).toContain('4 of 4 seeds passed');
     expect(stdout).toContain('the only replica of web was on agent-');
     expect(stdout).toContain('reproduced  zone, seed 1: longest-outage is violated only without the remedy');
-    expect(read('outage-1-min.yaml')).toContain('cut: leader');
+    expect(read('outage-1-min.yaml')).toContain('crash: leader');
     expect(read('outage-1-min.yaml')).not.toContain('clock:');
   });
 

@@ -186,7 +186,7 @@ describe('sim test', () => {
       ],
       { faults: 'rollout' },
     );
-    expect(found).toEqual(['absent: no-pods error simulated', 'lone: single-replica error simulated']);
+    expect(found).toEqual(['absent: no-pods error simulated', 'lone: single-replica warning simulated']);
   });
 
   it('explains a drain of members that have no budget and are published while down', async () => {
@@ -264,7 +264,7 @@ describe('sim test', () => {
         expect.stringMatching(/^(hen|egg): dependency warning inferred/),
         'hen: single-replica error simulated',
         'fox: service-port warning inferred',
-        'fox: single-replica error simulated',
+        'fox: single-replica warning simulated',
       ]),
     );
   });
