@@ -48,7 +48,7 @@ function application(seed) {
     ),
     behaviours: behaviours
       .filter(({ image }) => image?.includes(name))
-      .map(({ exit: _, fail: __, ...rest }) => rest),
+      .map((one) => ({ ...one, exit: undefined, fail: undefined })),
     workload: { service: [{ name }] },
     timeline: [...steps, { at: '+1s', rollout: { restart: { [workload.kind.toLowerCase()]: name } } }].map(
       (step) => ({ ...step, expect: 'any' }),
