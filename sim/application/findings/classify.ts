@@ -15,7 +15,7 @@ import { isCulprit } from './finding.ts';
 const dependencyLagMillis = 15_000;
 
 /** The ways in which the replacement of a singleton's pod shows. */
-const replacements: readonly string[] = ['rollout', 'recreate-strategy', 'eviction', 'no-readiness-probe'];
+const replacements = new Set<string>(['rollout', 'recreate-strategy', 'eviction', 'no-readiness-probe']);
 
 /** Follows an outage through the Services that it depends on, to the outage that caused it. */
 export function sourceOf(outage: Outage, services: readonly ServiceReport[]): Outage {
@@ -93,7 +93,7 @@ export function isAcceptedRisk(outage: Outage, fault: FaultKind, plan: TestPlan)
   const singleton = singletonOf(workload, plan.traits);
   if (singleton === undefined)
     return workload.kind === 'StatefulSet' && hasTrait(trigger, 'host-failure') && hasClaims(workload);
-  return hasTrait(trigger, 'host-failure') || replacements.includes(trigger);
+  return hasTrait(trigger, 'host-failure') || replacements.has(trigger);
 }
 
 /** A label of the Namespace can add the readiness gate, and a repository may leave that object to another tool. */
@@ -133,7 +133,7 @@ export function countedLossOf(outage: Outage, services: readonly ServiceReport[]
   const workload = blamedWorkload(source, plan);
   const isSingleton = workload !== undefined && singletonOf(workload, plan.traits) !== undefined;
   const isTolerated =
-    (isSingleton && replacements.includes(source.reason)) ||
+    (isSingleton && replacements.has(source.reason)) ||
     source.details?.assumed === true ||
     source.reason === 'stopped-while-in-endpoints' ||
     (source.reason === 'load-balancer-delay' && loadBalancerDelay === undefined);
