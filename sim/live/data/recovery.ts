@@ -6,7 +6,8 @@
  */
 
 import { sum } from '../../../src/base/lists.ts';
-import { pods } from '../../../src/client/resources.ts';
+import { jobs, pods } from '../../../src/client/resources.ts';
+import { isJobFinished } from '../../../src/controllers/workloads/job-outcome.ts';
 import type { RecoveryOutcome } from '../../checks/data/data-verdict.ts';
 import { isServing, whyUnsettled } from '../../checks/operations/settled.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
@@ -28,6 +29,8 @@ export class Recovery {
   /** An application that has never settled only has to get back to its highest number of serving pods. */
   #servingMax = 0;
   #hasSettled = false;
+  /** The UIDs of the Jobs at the first observation. Such a Job may be meant to run all the time. */
+  #firstJobs: ReadonlySet<string> | undefined;
 
   constructor(state: ClusterState, settleMillis: number) {
     this.#state = state;
@@ -70,6 +73,10 @@ export class Recovery {
     const unsettled = whyUnsettled(state)?.message;
     this.#hasSettled ||= unsettled === undefined;
     if (unsettled !== undefined && (this.#hasSettled || serving < this.#servingMax)) return unsettled;
+    const own = state.list(jobs).filter(({ metadata }) => metadata.ownerReferences === undefined);
+    const first = (this.#firstJobs ??= new Set(own.map(({ metadata }) => metadata.uid)));
+    const running = own.find((job) => !first.has(job.metadata.uid) && !isJobFinished(job));
+    if (running !== undefined) return `Job ${running.metadata.name} has not finished`;
     return hasRestarted ? 'a container has restarted' : undefined;
   }
 }

@@ -211,7 +211,7 @@ describe('the recovery', () => {
       };
     };
     const state = {
-      list: ({ kind }) => (kind === 'Pod' ? [pod()] : []),
+      list: ({ kind }) => (kind === 'Pod' ? [pod()] : kind === 'Job' ? (statusAt(millis).jobs ?? []) : []),
       containers: () => [{ container: 'db', ready: true }],
     };
     const recovery = new Recovery(state, settleMillis);
@@ -231,6 +231,15 @@ describe('the recovery', () => {
     for (const settleMillis of [120_000, 0])
       expect(recover((at) => ({ isReady: at < 6000 || at > 34_000 }), settleMillis).millis).toBe(44_000);
     expect(recover((at) => ({ restartCount: Number(at >= 9000) })).millis).toBe(19_000);
+  });
+
+  it('waits for a Job that a step has created, but not for one that ran from the start', () => {
+    const job = (isOver) => ({
+      metadata: { name: 'migrate', uid: 'migrate' },
+      status: { conditions: isOver ? [{ type: 'Complete', status: 'True' }] : [] },
+    });
+    expect(recover((at) => ({ jobs: at < 3000 ? [] : [job(at > 22_000)] })).millis).toBe(32_000);
+    expect(recover(() => ({ jobs: [job(false)] })).millis).toBe(14_000);
   });
 
   it('does not wait for a pod that was never ready', () => {

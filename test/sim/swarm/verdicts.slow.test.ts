@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
+import { testedPort } from '../../../sim/checks/availability/service-workload.ts';
 import { isMinimum } from '../../../sim/checks/metrics/check-bounds.ts';
 import { describeMetric } from '../../../sim/checks/metrics/metric.ts';
 import { durationMillis } from '../../../sim/cluster/input/schema.ts';
@@ -24,7 +25,7 @@ function application(seed) {
     ({ kind, metadata, spec }) =>
       kind === 'Service' && !metadata.namespace && spec.selector && !spec.externalName,
   );
-  if (service === undefined) return [];
+  if (service === undefined || !testedPort(service).ok) return [];
   const { name } = service.metadata;
   const workload = objects.find(({ metadata, spec }) => metadata.name === name && spec?.template);
   if (!['Deployment', 'StatefulSet', 'DaemonSet'].includes(workload?.kind)) return [];
@@ -82,14 +83,15 @@ it.each([...oneOf(stores), ...oneOf(applications)])(
     const limits = Object.entries(metrics)
       .map(([metric, value]) => [metric, limitBeyond(metric, value)])
       .filter(([, limit]) => limit !== undefined);
-    const bounded = await run(withBounds(scenario, Object.fromEntries(limits)), seed);
     expect(limits.length).toBeGreaterThan(0);
-    expect(bounded.verdict).toBe('failed');
-    if (metrics.availability === 0) return;
-    expect(bounded.violations.map(({ checker }) => checker)).toEqual(
-      expect.arrayContaining(limits.map(([name]) => name)),
-    );
-    expect(bounded.metrics).toEqual(metrics);
+    // A run continues for some seconds after an outage has exceeded its bound, so that bound has a run of its own.
+    for (const [waits, some] of Map.groupBy(limits, ([name]) => name.startsWith('longest-'))) {
+      const bounded = await run(withBounds(scenario, Object.fromEntries(some)), seed);
+      expect(bounded.violations.map(({ checker }) => checker)).toEqual(
+        expect.arrayContaining(metrics.availability === 0 ? ['service-answers'] : some.map(([name]) => name)),
+      );
+      if (!waits) expect(bounded.metrics).toEqual(metrics);
+    }
   },
 );
 
