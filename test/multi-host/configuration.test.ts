@@ -293,7 +293,12 @@ kubelet-arg: [container-log-max-size=1Ki, container-log-max-files=2]`);
 
   it('get their Node back when they replace a server of the same name', async () => {
     const { uid } = (await nodeOf(h2)).metadata;
-    expect(await cluster.run(h1, 'server', 'remove', h2.name)).toMatchObject({ code: 0 });
+    // `uninstall` has already removed the server.
+    const { code, stderr } = await cluster.run(h1, 'server', 'remove', h2.name);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/h2 not found: the servers are (h1, h3|h3, h1)/),
+    ]);
     await start(h2, 'server', '--agent');
     await startPod('again', h2);
     expect((await nodeOf(h2)).metadata.uid).toBe(uid);
