@@ -121,7 +121,7 @@ export class Reaction implements Checker {
       this.#sources.lastRateStepMillis(),
       ...onsets,
     );
-    const { state } = this.#sources.snapshot();
+    const { state } = this.#sources.cluster().network;
     const changes = [...this.#changes.waits(state, this.lastCauseMillis, this.#podMillis)].filter(
       ([untilMillis]) => untilMillis > nowMillis,
     );
@@ -136,7 +136,7 @@ export class Reaction implements Checker {
     // A request that hangs is a failure only after its timeouts, which bound this wait.
     this.#quietAtMillis ??= nowMillis;
     if (this.#sources.pendingSinceMillis() < this.#quietAtMillis - pollMillis) return false;
-    this.unfinished = [...waits.slice(0, 1), ...growing].map(([, event, id = event]) => ({
+    const pending = [...waits.slice(0, 1), ...growing].map(([, event, id = event]) => ({
       id: `the run ended before ${id}`,
       subject: `the run ended before ${event}`,
       location: `${this.#scenario.file}:${this.#scenario.lineAt(['duration'])}`,
@@ -144,7 +144,7 @@ export class Reaction implements Checker {
     }));
     const stuck = changes.length > 0 ? [] : this.#changes.rollouts(state);
     this.unfinished = [
-      ...this.unfinished,
+      ...pending,
       ...this.#crashLoops(state),
       ...stuck.map((workload) => ({
         subject: `the run ended before ${rolloutEvent(workload)}`,

@@ -80,7 +80,7 @@ export function whyNotListening({ parent }: Rule, { host }: Url): string | undef
   if (parent?.listener === undefined) return undefined;
   const { listener, neighbours = [] } = parent;
   const own = textOf(listener['hostname']);
-  // HTTPS and TLS can share a port, because the server name tells them apart.
+  // HTTPS and TLS can share a port, because the server name distinguishes them.
   const familyOf = ({ protocol }: JsonMap): unknown => (protocol === 'HTTPS' ? 'TLS' : protocol);
   for (const other of neighbours) {
     const hostname = textOf(other['hostname']);

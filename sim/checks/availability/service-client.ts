@@ -423,13 +423,10 @@ export class ServiceClient {
     // But kube-proxy chooses at random, which under load makes queues longer.
     const isRandom =
       this.#target.rate !== undefined && this.#target.via !== 'ingress' && endpoints.length > 1;
-    const turn = from
-      ? 0
-      : isRandom
-        ? this.#random.integer(endpoints.length)
-        : sibling
-          ? sibling.sent++
-          : this.#sent++;
+    const nextTurn = (): number => (sibling ? sibling.sent++ : this.#sent++);
+    // A probe from a given node must not shift the turns of the counted requests.
+    let turn = 0;
+    if (from === undefined) turn = isRandom ? this.#random.integer(endpoints.length) : nextTurn();
     const tried = endpoints.length === 0 ? [] : [endpoints[turn % endpoints.length]!];
     // A spread of `entry` would take a tenth of the time of a run under load.
     return {
@@ -526,8 +523,11 @@ export class ServiceClient {
     };
   }
 
-  #chooseNode(service: Service, servicePort: ServicePort, retries: boolean): Host | undefined {
-    const [{ clusterIP = 'None' }, { port }] = [service.spec, servicePort];
+  #chooseNode(
+    { spec: { clusterIP = 'None' } }: Service,
+    { port }: ServicePort,
+    retries: boolean,
+  ): Host | undefined {
     const [faultless, kept = []] = [this.#callers.nodes, this.path?.keptNodes];
     const healthy = kept.length === 0 || retries ? faultless : [...new Set([...faultless, ...kept])];
     if (healthy.length === 0) return undefined;

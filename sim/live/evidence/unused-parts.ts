@@ -27,7 +27,7 @@ echo idle`;
 /** Prints a file below the directory `$1`, or an error if that is gone. */
 export const firstFileScript = `find "$1"/ ! -type d 2>&1 | head -n 1`;
 
-/** Returns the idle sidecars, as POD/CONTAINER. A container is no sidecar if all others of its pod are idle too. */
+/** Returns the idle sidecars, as POD/CONTAINER. A pod whose containers are all idle has none. */
 export async function findIdleContainers(live: LiveAccess): Promise<ReadonlySet<string>> {
   const idle = new Set<string>();
   for (const pod of live.bus.state.list(pods)) {
