@@ -2,6 +2,7 @@ import { afterEach, expect, it } from 'vitest';
 
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { Fencer } from '../../src/cluster/fencing/fencer.ts';
+import { NetworkError } from '../../src/platform/errors.ts';
 import { FakeApiServer, failure } from '../client/fake-api-server.ts';
 import { createFakePlatform, FakeHttp } from '../client/fake-platform.ts';
 
@@ -13,7 +14,9 @@ afterEach(() => stop.abort());
 function start({ hasCommand = true } = {}) {
   const [http, server] = [new FakeHttp(), new FakeApiServer()];
   http.handlers.set(1, server.handle);
-  const platform = createFakePlatform({ http });
+  const connect = ({ host }) =>
+    Promise.reject(new NetworkError(world.silent.has(host) ? 'EHOSTUNREACH' : 'ECONNREFUSED', host));
+  const platform = Object.assign(createFakePlatform(), { network: { http, streams: { connect } } });
   const node = (name) => server.get(`/api/v1/nodes/${name}`);
   const world = {
     server,
@@ -27,7 +30,22 @@ function start({ hasCommand = true } = {}) {
     report(name, status, bootID = 'first') {
       const base = node(name) ?? { apiVersion: 'v1', kind: 'Node', metadata: { name }, spec: {} };
       const conditions = [{ type: 'Ready', status }];
-      server.put('/api/v1/nodes', { ...base, status: { conditions, nodeInfo: { bootID } } });
+      const addresses = [{ type: 'InternalIP', address: name }];
+      const daemonEndpoints = { kubeletEndpoint: { Port: 10_250 } };
+      server.put('/api/v1/nodes', {
+        ...base,
+        status: { conditions, addresses, daemonEndpoints, nodeInfo: { bootID } },
+      });
+    },
+    announceStop(name) {
+      const renewTime = '2026-01-01T00:00:00.000000Z';
+      const annotations = { 'drydock.dev/planned-stop': renewTime };
+      server.put('/apis/coordination.k8s.io/v1/leases', {
+        apiVersion: 'coordination.k8s.io/v1',
+        kind: 'Lease',
+        metadata: { namespace: 'kube-node-lease', name, annotations },
+        spec: { renewTime },
+      });
     },
     lose(...names) {
       for (const name of names) world.report(name, 'Unknown');
@@ -81,19 +99,7 @@ it.each([
   ['the server does not lead', (world) => (world.isLeader = false)],
   ['the store has no quorum', (world) => (world.server.intercept = () => failure(500, 'InternalError'))],
   ['the kubelet still reports', (world) => world.report('h4', 'False')],
-  [
-    'the agent was stopped on purpose',
-    ({ server }) => {
-      const renewTime = '2026-01-01T00:00:00.000000Z';
-      const annotations = { 'drydock.dev/planned-stop': renewTime };
-      server.put('/apis/coordination.k8s.io/v1/leases', {
-        apiVersion: 'coordination.k8s.io/v1',
-        kind: 'Lease',
-        metadata: { namespace: 'kube-node-lease', name: 'h4', annotations },
-        spec: { renewTime },
-      });
-    },
-  ],
+  ['the agent was stopped on purpose', (world) => world.announceStop('h4')],
 ])('fences no host if %s', async (_name, prepare) => {
   const world = start();
   world.lose('h4');
@@ -101,6 +107,21 @@ it.each([
   await world.wait(10);
   expect(world.commands).toEqual([]);
 });
+
+it.each([0, 900])(
+  'fences a host that dies %i s after a planned stop, five minutes later',
+  async (seconds) => {
+    const world = start();
+    world.announceStop('h4');
+    world.report('h4', 'Unknown');
+    await world.wait(seconds);
+    world.silent.add('h4');
+    await world.wait(295);
+    expect(world.commands).toEqual([]);
+    await world.wait(10);
+    expect([world.commands, world.taintsOf('h4')]).toEqual([['h4'], [mark]]);
+  },
+);
 
 it.each(['h1', 'h2'])('does not fence %s, whose server responds', async (name) => {
   const world = start();

@@ -9,6 +9,9 @@ import type { Pod } from '../../api/types/pod.ts';
 /** The boot during which a node was marked out of service. */
 export const markedBootAnnotation = 'drydock.dev/out-of-service-boot-id';
 
+/** A host whose agent was stopped on purpose may be rebooting, so it must be silent for this long. */
+const stoppedSilenceSeconds = 300;
+
 export interface ServerHost {
   readonly name: string;
   readonly host: string;
@@ -20,7 +23,8 @@ export interface Hosts {
   readonly nodes: readonly Node[];
   /** All voting servers, including this one. */
   readonly servers: readonly ServerHost[];
-  readonly hasPlannedStop: (node: Node) => boolean;
+  /** Returns for how long a node's host has been silent, or undefined unless its agent was stopped on purpose. */
+  readonly stoppedSilenceMillisOf: (node: Node) => number | undefined;
 }
 
 export function awaitsFence(node: Node): boolean {
@@ -28,8 +32,12 @@ export function awaitsFence(node: Node): boolean {
 }
 
 /** Returns why the host of a node that awaits a fence must stay on, or undefined if it may be powered off. */
-export function findObstacle(node: Node, { nodes, servers, hasPlannedStop }: Hosts): string | undefined {
-  if (hasPlannedStop(node)) return 'its agent was stopped on purpose';
+export function findObstacle(
+  node: Node,
+  { nodes, servers, stoppedSilenceMillisOf }: Hosts,
+): string | undefined {
+  if ((stoppedSilenceMillisOf(node) ?? Infinity) < stoppedSilenceSeconds * 1000)
+    return `its agent was stopped on purpose, and the host has not been silent for ${stoppedSilenceSeconds} s`;
   if (servers.some((server) => server.responds && runsOn(server, node))) return 'its server still responds';
   const ownHosts = servers.filter((server) => !nodes.some((each) => runsOn(server, each)));
   // Hosts that are only lost count too, so that two leaders in a row cannot fence a minority each.

@@ -22,6 +22,7 @@ import { runTogether } from '../../client/run-together.ts';
 import { heartbeatNamespace } from '../../controllers/nodes/node-health.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { StoreMembership } from '../server/store.ts';
 import type { ServerSettings } from '../settings.ts';
@@ -36,6 +37,7 @@ import {
   markedBootOf,
   type Hosts,
 } from './decision.ts';
+import { StoppedHosts } from './stopped-hosts.ts';
 
 const component = 'fencing';
 const passMillis = 1000;
@@ -43,6 +45,8 @@ const passMillis = 1000;
 const retryMillis = 30_000;
 /** A problem is reported again at each pass, so this only bridges a slow one. */
 const reportMillis = 10_000;
+const obstacleRemedy =
+  'start the agent if its host runs; otherwise the host is fenced once that cause has ended';
 const concurrentCommandsMax = defineLimit('cluster.concurrent-fence-commands', 8, [1, 2]);
 /** Other controllers write a lost node at about the same time. After these attempts, the command runs again. */
 const markAttemptsMax = defineLimit('cluster.fence-mark-attempts', 5, [1, 2]);
@@ -63,6 +67,9 @@ export class Fencer {
   readonly #platform: Platform;
   readonly #options: FencerOptions;
   readonly #recorder: EventRecorder;
+  readonly #stopped: StoppedHosts;
+  /** The lost nodes whose agents were stopped on purpose, as this server last read them while it led. */
+  #stoppedNodes: readonly Node[] = [];
   /** The last failure of the command, by the UID of each node that still awaits it. */
   readonly #failures = new Map<string, { readonly cause: string; readonly atMillis: number }>();
 
@@ -70,6 +77,7 @@ export class Fencer {
     this.#platform = platform;
     this.#options = options;
     this.#recorder = new EventRecorder(platform, options.client, { component });
+    this.#stopped = new StoppedHosts(platform);
   }
 
   run(signal: AbortSignal): Promise<void> {
@@ -79,7 +87,10 @@ export class Fencer {
       (each: AbortSignal) => this.#repeat((all) => this.#followMarks(all), each),
     ];
     if (fence !== undefined)
-      tasks.push((each) => this.#repeat((all) => this.#fenceLost(all, fence, each), each));
+      tasks.push(
+        (each) => this.#repeat((all) => this.#fenceLost(all, fence, each), each),
+        (each) => this.#repeat(() => this.#stopped.probe(this.#stoppedNodes), each),
+      );
     return runTogether(tasks, signal);
   }
 
@@ -99,8 +110,10 @@ export class Fencer {
     const lost = cached.filter(awaitsFence);
     for (const uid of this.#failures.keys())
       if (!lost.some(({ metadata }) => metadata.uid === uid)) this.#failures.delete(uid);
-    if (lost.length === 0) return;
-    const hosts = await this.#readHosts();
+    const hosts = lost.length === 0 ? undefined : await this.#readHosts();
+    this.#stoppedNodes =
+      hosts?.nodes.filter((node) => awaitsFence(node) && hosts.stoppedSilenceMillisOf(node) !== undefined) ??
+      [];
     if (hosts === undefined) return;
     const due = hosts.nodes.filter((node) => awaitsFence(node) && this.#isDue(node, hosts));
     // The others get new evidence in the next pass, because a command can take long.
@@ -133,8 +146,10 @@ export class Fencer {
         { name: settings.name, host: settings.apiListen.host, responds: true },
         ...peers.map((peer) => ({ ...peer, responds: !silent.has(peer) })),
       ],
-      hasPlannedStop: (node) =>
-        isPlannedStop(heartbeats.find(({ metadata }) => metadata.name === node.metadata.name)),
+      stoppedSilenceMillisOf: (node) =>
+        isPlannedStop(heartbeats.find(({ metadata }) => metadata.name === node.metadata.name))
+          ? this.#stopped.silentMillisOf(node)
+          : undefined,
     };
   }
 
@@ -143,7 +158,8 @@ export class Fencer {
     const object = `Node ${node.metadata.name}`;
     const obstacle = findObstacle(node, hosts);
     const failure = this.#failures.get(node.metadata.uid);
-    if (obstacle !== undefined) this.#report(object, `its host is not fenced, because ${obstacle}`);
+    if (obstacle !== undefined)
+      this.#report(object, `its host is not fenced, because ${obstacle}`, obstacleRemedy);
     else if (failure !== undefined) this.#report(object, `the fence command failed: ${failure.cause}`);
     const sinceMillis = this.#platform.clock.monotonicMillis() - (failure?.atMillis ?? -Infinity);
     return obstacle === undefined && sinceMillis >= retryMillis;
@@ -210,7 +226,7 @@ export class Fencer {
     this.#recorder.record(node, type, reason, message);
   }
 
-  #report(object: string, cause: string): void {
-    this.#platform.lastingErrors?.publish({ component, object, cause, lifetimeMillis: reportMillis });
+  #report(object: string, cause: string, remedy = retriedRemedy): void {
+    this.#platform.lastingErrors?.publish({ component, object, cause, remedy, lifetimeMillis: reportMillis });
   }
 }
