@@ -1,5 +1,5 @@
 import type { User } from '../authentication/user.ts';
-import { serviceAccountUser } from '../authentication/well-known-users.ts';
+import { nodeOf, serviceAccountOf, serviceAccountUser } from '../authentication/well-known-users.ts';
 
 const accounts = [
   'cronjob-controller',
@@ -26,4 +26,13 @@ const programs: ReadonlySet<string> = new Set(['kube-controller-manager', 'drydo
  */
 export function isTemplateController({ name, groups }: User, program: string): boolean {
   return users.has(name) || (programs.has(program) && groups.includes('system:masters'));
+}
+
+/** Reports whether the user is a kubelet, the scheduler, a controller or an add-on in `kube-system`. */
+export function isComponent({ name }: User): boolean {
+  return (
+    name.startsWith('system:kube-') ||
+    nodeOf(name) !== undefined ||
+    serviceAccountOf(name)?.namespace === 'kube-system'
+  );
 }

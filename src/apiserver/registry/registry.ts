@@ -336,13 +336,13 @@ export class Registry {
     namespace: string | undefined,
     name: string,
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
-    { dryRun, fence, runStep }: WriteOptions,
+    { dryRun, fence, runStep, user }: WriteOptions,
     justWritten?: EncodedObject,
   ): Promise<Settled> {
     const key = this.#storage.keyOf(namespace, name);
     for (let attempt = 0; attempt < claimAttemptsMax.value; attempt++) {
       const known = justWritten ?? this.cache.get(key);
-      const outcome = await this.#storage.modify(key, decide, { dryRun, fence, known, runStep });
+      const outcome = await this.#storage.modify(key, decide, { dryRun, fence, known, runStep, user });
       if (outcome.type === 'contended') throw conflict(this.resource, name);
       if (outcome.type !== 'claimed') return outcome;
     }
@@ -356,7 +356,7 @@ export class Registry {
     options: WriteOptions,
     owners: Owners,
   ): Promise<{ readonly type: 'created' | 'exists'; readonly object: EncodedObject }> {
-    const { dryRun, fence } = options;
+    const { dryRun, fence, user } = options;
     for (let attempt = 0; attempt < claimAttemptsMax.value; attempt++) {
       const companions = new CompanionWrites();
       try {
@@ -370,7 +370,7 @@ export class Registry {
         const key = this.#storage.keyOf(prepared.metadata.namespace, prepared.metadata.name);
         const { object, claims } = await this.#allocate(prepared, undefined, companions);
         const result = await options.runStep(() =>
-          this.#storage.create(key, object, { claims, dryRun, fence }),
+          this.#storage.create(key, object, { claims, dryRun, fence, user }),
         );
         if (result.type !== 'claimed') return result;
       } finally {

@@ -3,20 +3,28 @@
  * The store's own quota is higher, so that a full cluster still runs and can be reduced.
  *
  * Invariants:
- * - Q1: A write that adds nothing is never rejected, and neither is a small update of a Lease, a node, a pod or an
- *   object that is being deleted.
- * - Q2: All other writes that one server admits to a full store add at most the reserve, also if it was far above its quota at the start.
+ * - Q1: Except for Events, a write that adds nothing is never rejected. Neither is the start of a deletion, or a
+ *   component's small update of a running workload, a node or a Lease.
+ * - Q2: All other writes that one server admits to a full store add at most the reserves, also if it was far above its
+ *   quota at the start.
+ * - Q3: Events never fill the store (event-quota.ts).
+ * - Q4: Only components use the reserve for pods (controller-reserve.ts).
  */
 
-import { internal, tooManyRequests } from '../../api/meta/errors.ts';
+import { forbidden, internal, tooManyRequests } from '../../api/meta/errors.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { noSpaceError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { User } from '../authentication/user.ts';
+import { isComponent } from '../limits/controller-users.ts';
+import type { EncodedObject } from '../serialization/encoded-object.ts';
+import { ControllerReserve, type Dependent } from './controller-reserve.ts';
+import { EventQuota } from './event-quota.ts';
 import { usageOf, type Usage } from './object-usage.ts';
 
-/** What small writes may add to a full store, as a part of the quota. Creations get only half, so that updates go on. */
-const reserveShare = 0.05;
+/** What small writes may add to a full store, as parts of the quota. Each kind leaves room for the next. */
+const reserveShares = { systemCreation: 0.025, update: 0.05, essentialUpdate: 0.075 };
 const smallWriteBytesMax = 32 * 1024;
 /** From here on, `drydock status` names the largest objects. */
 const reportedShare = 0.9;
@@ -25,6 +33,28 @@ const surveyMillis = 5000;
 /** The store counts as full for this long after a write did not fit, unless objects are deleted. */
 const rejectionMillis = 60_000;
 const essentialResources = new Set(['leases.coordination.k8s.io', 'nodes', 'pods']);
+/** What components create to replace a pod, to start it and to route requests to it. */
+const dependentResources = new Set([
+  'endpoints',
+  'endpointslices.discovery.k8s.io',
+  'persistentvolumeclaims',
+  'pods',
+  'resourceclaims.resource.k8s.io',
+  'volumeattachments.storage.k8s.io',
+]);
+/** What components update meanwhile. */
+const runningResources = new Set([
+  ...essentialResources,
+  ...dependentResources,
+  'daemonsets.apps',
+  'deployments.apps',
+  'jobs.batch',
+  'persistentvolumes',
+  'poddisruptionbudgets.policy',
+  'replicasets.apps',
+  'replicationcontrollers',
+  'statefulsets.apps',
+]);
 
 export interface QuotaOptions {
   readonly storedBytes: number;
@@ -35,8 +65,9 @@ export interface QuotaOptions {
 export interface Write {
   readonly object: ApiObject;
   readonly bytes: number;
-  /** The stored size of the object before, if it existed. */
-  readonly previousBytes: number | undefined;
+  /** The object before, if it existed. */
+  readonly previous: Pick<EncodedObject, 'byteLength' | 'outline'> | undefined;
+  readonly user: User;
 }
 
 /** The objects of one resource in one version. */
@@ -45,8 +76,8 @@ export interface Holder {
   readonly cache: {
     readonly ready: boolean;
     readonly usage: Usage;
-    /** Each object's key and stored size. */
-    sizes(): Iterable<{ readonly key: string; readonly byteLength: number }>;
+    /** Returns the objects of one namespace, or all of them. */
+    objectsIn(namespace?: string): readonly EncodedObject[];
   };
 }
 
@@ -54,6 +85,8 @@ export class ObjectQuota {
   readonly options: QuotaOptions;
   readonly #platform: Platform;
   readonly #holders: () => Iterable<Holder>;
+  readonly #events: EventQuota;
+  readonly #controllerReserve: ControllerReserve;
   /** The lowest `memoryBytes` of the other servers. */
   peerMemoryBytes = Infinity;
   /** What this server has admitted beyond the quota, as a part of it (Q2). */
@@ -65,6 +98,8 @@ export class ObjectQuota {
     this.#platform = platform;
     this.options = options;
     this.#holders = holders;
+    this.#events = new EventQuota(platform);
+    this.#controllerReserve = new ControllerReserve(platform.clock);
   }
 
   /** The used part of the quota, which is 1 or more in a full store. */
@@ -73,27 +108,41 @@ export class ObjectQuota {
   }
 
   /** @throws ApiError if the write does not fit */
-  admit({ resource, cache }: Holder, { object, bytes, previousBytes }: Write): void {
-    const isUpdate = previousBytes !== undefined;
-    const isSmall = bytes - (previousBytes ?? 0) <= smallWriteBytesMax;
+  admit({ resource, cache }: Holder, write: Write): void {
+    const { object, bytes, previous, user } = write;
+    const name = nameOf(resource);
+    const isUpdate = previous !== undefined;
+    const addedBytes = bytes - (previous?.byteLength ?? 0);
+    const isSmall = addedBytes <= smallWriteBytesMax;
     const { namespace = '', deletionTimestamp } = object.metadata;
-    if (isSmall && isUpdate && (deletionTimestamp !== undefined || essentialResources.has(nameOf(resource))))
-      return;
+    const isDeleting = isUpdate && deletionTimestamp !== undefined;
+    if (isDeleting && (addedBytes < 0 || previous.outline.metadata.deletionTimestamp === undefined)) return;
+    if (isEvent(resource)) return this.#admitEvent(resource, write);
+    const isTrusted = isComponent(user) || user.groups.includes('system:masters');
+    if (isSmall && isUpdate && isTrusted && (isDeleting || runningResources.has(name))) return;
     if (!isSmall && !cache.ready) throw tooManyRequests('the size of the stored objects is not known yet', 1);
     const before = this.#usage();
-    const [removed, added] = [
-      isUpdate ? usageOf(resource, previousBytes) : undefined,
-      usageOf(resource, bytes),
-    ];
-    const share = this.#shareOf({
-      storedBytes: before.storedBytes + added.storedBytes - (removed?.storedBytes ?? 0),
-      memoryBytes: before.memoryBytes + added.memoryBytes - (removed?.memoryBytes ?? 0),
-    });
+    const share = this.#shareAfter(before, resource, write);
+    if (share <= 1) this.#controllerReserve.reset();
     const spentShare = Math.max(0, Math.min(this.#spentShare + share - this.#shareOf(before), share - 1));
     // Servers that start, nodes that join and the removal of volumes create such objects.
     const isOfSystem = namespace === '' || namespace.startsWith('kube-') || resource.resource === 'leases';
-    const reserve = !isSmall ? 0 : isUpdate ? reserveShare : isOfSystem ? reserveShare / 2 : 0;
-    if (spentShare <= reserve || bytes <= (previousBytes ?? 0)) {
+    const isEssential = isDeleting || essentialResources.has(name);
+    const { systemCreation, update, essentialUpdate } = reserveShares;
+    const reserve = !isSmall
+      ? 0
+      : isUpdate
+        ? isEssential
+          ? essentialUpdate
+          : update
+        : isOfSystem
+          ? systemCreation
+          : 0;
+    if (share > 1 && !isUpdate && isComponent(user) && dependentResources.has(name)) {
+      const created = { object, share: this.#shareOf(usageOf(resource, bytes)) };
+      if (this.#controllerReserve.take(created, this.#findDependents(namespace))) return;
+    }
+    if (spentShare <= reserve || addedBytes <= 0) {
       this.#spentShare = spentShare;
       return;
     }
@@ -108,6 +157,7 @@ export class ObjectQuota {
   report(): void {
     const { clock, lastingErrors } = this.#platform;
     const { share } = this;
+    if (share < reportedShare) this.#controllerReserve.reset();
     const isFull = share >= 1 || (share >= reportedShare && this.#hasRejected);
     if (!isFull) lastingErrors?.clear('full store', 'quota');
     if (isFull || share < reportedShare) lastingErrors?.clear('store', 'quota');
@@ -131,6 +181,39 @@ export class ObjectQuota {
     });
   }
 
+  #admitEvent(resource: Resource, write: Write): void {
+    const user = write.user.name;
+    const { storedBytes, memoryBytes } = usageOf(resource, write.bytes);
+    const fits = this.#events.take({
+      user,
+      // Each of the two API groups caches the Event.
+      share: this.#shareOf({ storedBytes, memoryBytes: 2 * memoryBytes }),
+      eventsShare: this.#shareAfter(this.#usage(isEvent), resource, write),
+      objectsShare: this.#shareAfter(this.#usage(), resource, write),
+    });
+    if (fits) return;
+    const why = `the store has no room for more Events of user "${user}": send fewer, or wait until older ones expire`;
+    throw forbidden(resource, write.object.metadata.name, why);
+  }
+
+  #findDependents(namespace: string): readonly Dependent[] {
+    return [...this.#holders()]
+      .filter(
+        ({ resource }) =>
+          dependentResources.has(nameOf(resource)) && resource.namespaced === (namespace !== ''),
+      )
+      .flatMap(({ cache }) => cache.objectsIn(namespace || undefined))
+      .map(({ outline, usage }) => ({ object: outline, share: this.#shareOf(usage) }));
+  }
+
+  #shareAfter(before: Usage, resource: Resource, { bytes, previous }: Write): number {
+    const [removed, added] = [previous && usageOf(resource, previous.byteLength), usageOf(resource, bytes)];
+    return this.#shareOf({
+      storedBytes: before.storedBytes + added.storedBytes - (removed?.storedBytes ?? 0),
+      memoryBytes: before.memoryBytes + added.memoryBytes - (removed?.memoryBytes ?? 0),
+    });
+  }
+
   get #hasRejected(): boolean {
     return this.#platform.clock.monotonicMillis() - this.#rejectedAtMillis < rejectionMillis;
   }
@@ -143,10 +226,11 @@ export class ObjectQuota {
   }
 
   /** Each served version of a resource has its own cache, but all share the stored objects. */
-  #usage(): Usage {
+  #usage(isCounted = (_resource: Resource) => true): Usage {
     const counted = new Set<string>();
     let [storedBytes, memoryBytes] = [0, 0];
     for (const { resource, cache } of this.#holders()) {
+      if (!isCounted(resource)) continue;
       const { usage } = cache;
       memoryBytes += usage.memoryBytes;
       if (usage.storedBytes === 0 || counted.has(resource.storagePrefix)) continue;
@@ -160,7 +244,7 @@ export class ObjectQuota {
     let largest = { resource: '', namespace: '', count: 0, bytes: 0, memoryBytes: 0 };
     for (const { resource, cache } of this.#holders()) {
       const parts = new Map<string, typeof largest>();
-      for (const { key, byteLength } of cache.sizes()) {
+      for (const { key, byteLength } of cache.objectsIn()) {
         const namespace = resource.namespaced ? key.split('/').at(-2)! : '';
         const part = parts.get(namespace) ?? {
           resource: nameOf(resource),
@@ -178,6 +262,10 @@ export class ObjectQuota {
     }
     return largest;
   }
+}
+
+function isEvent({ group, resource }: Resource): boolean {
+  return resource === 'events' && (group === '' || group === 'events.k8s.io');
 }
 
 function nameOf({ group, resource }: Resource): string {

@@ -7,6 +7,7 @@ import { byteStringOf } from '../../base/protobuf.ts';
 import type { Compare, EtcdClient, Key, KeyValue, LeaseId } from '../../etcd/client/client.ts';
 import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../etcd/client/client.ts';
 import { prefixEnd } from '../../etcd/client/client.ts';
+import type { User } from '../authentication/user.ts';
 import { checkFence, fenceCompare } from './fence.ts';
 import type { Fence } from './fence.ts';
 import { EncodedObject } from '../serialization/encoded-object.ts';
@@ -72,6 +73,7 @@ export interface Page {
 }
 
 interface StoreWriteOptions {
+  readonly user: User;
   /** Skips the write to the store. */
   readonly dryRun?: boolean;
   /**
@@ -205,9 +207,9 @@ export class Storage {
       if (existing !== undefined) return { type: 'exists', object: existing };
       return { type: 'created', object: this.#encoded(key, written, 0) };
     }
-    const { claims, fence } = options;
+    const { claims, fence, user } = options;
     try {
-      this.#admit?.({ object, bytes: written.value.length, previousBytes: undefined });
+      this.#admit?.({ object, bytes: written.value.length, previous: undefined, user });
     } catch (error) {
       // Many clients create an object to ensure that it exists.
       const existing = (await this.get(key)).object;
@@ -242,13 +244,13 @@ export class Storage {
     options: StoreWriteOptions & {
       readonly known?: EncodedObject | undefined;
       readonly runStep?: StepRunner;
-    } = {},
+    },
   ): Promise<Outcome> {
-    const { dryRun = false, known, runStep = runAtOnce } = options;
+    const { dryRun = false, known } = options;
     let mayBeStale = known !== undefined && !dryRun;
     let current = mayBeStale ? known : (await this.get(key)).object;
     for (let attempt = 0; attempt < updateAttemptsMax.value; attempt++) {
-      const encoded = await this.#decide(decide, current, runStep);
+      const encoded = await this.#decide(decide, current, options);
       if (mayBeStale && (encoded instanceof ApiError || encoded.type === 'unchanged')) {
         mayBeStale = false;
         const present = (await this.get(key)).object;
@@ -294,7 +296,7 @@ export class Storage {
   async #decide(
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
     current: EncodedObject | undefined,
-    runStep: StepRunner,
+    { dryRun, user, runStep = runAtOnce }: StoreWriteOptions & { readonly runStep?: StepRunner },
   ): Promise<EncodedDecision | ApiError> {
     const previous = await runStep(() => current?.object);
     let decision: Decision;
@@ -315,8 +317,8 @@ export class Storage {
       if (decision.type === 'write' && current?.isStoredAs(written.value) === true && !current.isStale) {
         return { type: 'unchanged', object: current };
       }
-      if (decision.type === 'write')
-        this.#admit?.({ object, bytes: written.value.length, previousBytes: current?.byteLength });
+      if (decision.type === 'write' && dryRun !== true)
+        this.#admit?.({ object, bytes: written.value.length, previous: current, user });
       return { type: decision.type, written, claims: decision.claims ?? {} };
     } catch (error) {
       if (error instanceof ApiError) return error;

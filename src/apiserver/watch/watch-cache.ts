@@ -95,8 +95,9 @@ export class WatchCache {
     return this.#objects.size;
   }
 
-  sizes(): readonly EncodedObject[] {
-    return this.#ready ? this.snapshot(this.#prefix).objects : [];
+  /** Returns the objects of one namespace, or all of them. Returns none until the cache is filled. */
+  objectsIn(namespace?: string): readonly EncodedObject[] {
+    return this.#ready ? this.snapshot(this.#storage.prefixOf(namespace)).objects : [];
   }
 
   get(key: Key): EncodedObject | undefined {

@@ -100,3 +100,113 @@ it('selects and returns large objects, which it does not keep decoded', async ()
   expect(watch.events.map(({ object }) => [object.metadata.name, object.data])).toEqual([['a', data]]);
   await watch.close();
 });
+
+const quotas = [
+  ['the store', { storedBytes: megabytes(1), memoryBytes: undefined }],
+  ['the memory', { storedBytes: megabytes(1024), memoryBytes: megabytes(12) }],
+];
+const as = (user, groups = ['system:masters']) => ({ identity: { user, groups } });
+const events = '/api/v1/namespaces/default/events';
+const involvedObject = { kind: 'Pod', namespace: 'default', name: 'web' };
+const event = (name) => ({ metadata: { name }, involvedObject, message: 'x'.repeat(900) });
+const newEvent = (name) => ({
+  metadata: { name },
+  regarding: involvedObject,
+  eventTime: '2027-01-01T00:00:00.000000Z',
+  type: 'Normal',
+  reason: 'A',
+  action: 'A',
+  reportingController: 'a.b/c',
+  reportingInstance: 'a',
+  note: 'x'.repeat(900),
+});
+
+/** Repeats a write until it is rejected, and returns the number of accepted ones and the rejection. */
+async function repeat(write) {
+  for (let count = 0; count < 500; count++) {
+    const response = await write(count);
+    await settle();
+    if (response.status >= 300) return { count, ...response };
+  }
+  throw new Error('no write was rejected');
+}
+
+async function usedShare(h) {
+  return Number(/^drydock_store_quota_used_ratio (.*)/m.exec((await h.get('/metrics')).text)[1]);
+}
+
+it.each(quotas)('gives Events a tenth of %s, of which a user that floods gets half', async (_name, quota) => {
+  const h = await start(quota);
+  const before = await usedShare(h);
+  const floods = {
+    core: (i) => h.call('POST', events, event(`a${i}`), as('a')),
+    group: (i) =>
+      h.call('POST', '/apis/events.k8s.io/v1/namespaces/default/events', newEvent(`b${i}`), as('b')),
+    updates: (count) => h.call('PUT', `${events}/a0`, { ...event('a0'), count }, as('c')),
+  };
+  const first = await repeat(floods.core);
+  expect(first).toMatchObject({ status: 403, text: expect.stringContaining('no room for more Events') });
+  expect((await h.get(`${events}/a${first.count}`)).status).toBe(404);
+  expect((await usedShare(h)) - before).toBeCloseTo(0.05, 2);
+  expect((await repeat(floods.group)).status).toBe(403);
+  expect((await repeat(floods.updates)).status).toBe(403);
+  await h.must('POST', events, event('useful'), as('system:kube-scheduler'));
+  await repeat((i) => h.call('POST', events, event(`d${i}`), as(`user-${i}`)));
+  expect((await usedShare(h)) - before).toBeLessThan(0.1);
+  await h.must('POST', pods, pod('web'));
+  expect(h.platform.lastingErrors.list()).toEqual([]);
+});
+
+it.each(quotas)('lets controllers replace pods beyond %s, whatever a tenant does', async (_name, quota) => {
+  const h = await start(quota);
+  const controller = as('system:kube-controller-manager');
+  const create = (namespace, owner, name) => {
+    const ownerReferences = [
+      { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: owner, uid: owner, controller: true },
+    ];
+    return h.call('POST', `/api/v1/namespaces/${namespace}/pods`, pod(name, { ownerReferences }), controller);
+  };
+  const ownLeases = leases.replace('kube-system', 'default');
+  await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
+  await h.must('POST', '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
+    metadata: { name: 'tenant' },
+    roleRef: { kind: 'ClusterRole', name: 'cluster-admin' },
+    subjects: [{ kind: 'User', name: 'tenant' }],
+  });
+  await h.must('POST', ownLeases, { metadata: { name: 'grows' } });
+  await fill(h, 'large');
+  await fill(h, 'medium', 10_000);
+  await fill(h, 'small', 1);
+  expect((await h.call('POST', pods, pod('bare'))).status).toBe(500);
+  expect((await h.call('POST', events, event('a'), controller)).status).toBe(403);
+  const growths = {
+    [`${configMaps}/large-0`]: (b) => ({ data: { b } }),
+    [`${ownLeases}/grows`]: (holderIdentity) => ({ spec: { holderIdentity } }),
+  };
+  const patching = { ...as('tenant', []), headers: { 'content-type': 'application/merge-patch+json' } };
+  for (const [path, patchOf] of Object.entries(growths)) {
+    const grow = (i) => h.call('PATCH', path, patchOf('x'.repeat(8000 * i)), patching);
+    expect((await repeat(grow)).text).toContain('database space exceeded');
+  }
+
+  const before = await usedShare(h);
+  // A ReplicaSet creates pods in batches, which the cache does not have yet.
+  await Promise.all(Array.from({ length: 80 }, (_, i) => create('default', 'scaled', `scaled-${i}`)));
+  await settle();
+  expect((await create('default', 'scaled', 'more')).status).toBe(500);
+  expect((await create('default', 'neighbour', 'neighbour')).status).toBe(201);
+  await repeat((i) => create('default', `owner-${i}`, `owned-${i}`));
+  expect((await usedShare(h)) - before).toBeLessThan(0.025);
+
+  const shop = '/api/v1/namespaces/shop';
+  for (let round = 0; round < 40; round++) {
+    expect((await create('shop', 'db', 'db-0')).status).toBe(201);
+    const binding = { metadata: { name: 'db-0' }, target: { name: 'a' } };
+    await h.must('POST', `${shop}/pods/db-0/binding`, binding, as('system:kube-scheduler', []));
+    await h.must('DELETE', `${shop}/pods/db-0?gracePeriodSeconds=0`, undefined, as('tenant', []));
+    await h.platform.clock.advance(6000);
+  }
+  await h.must('POST', `${shop}/endpoints`, { metadata: { name: 'db' } }, controller);
+  const subsets = [{ addresses: [{ ip: '10.0.0.1' }] }];
+  await h.must('PUT', `${shop}/endpoints/db`, { metadata: { name: 'db' }, subsets }, controller);
+});

@@ -2,7 +2,15 @@ import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 
 import { createApiClient } from '../../../src/client/http-api-client.ts';
-import { configMaps, leases, namespaces, serviceAccounts } from '../../../src/client/resources.ts';
+import {
+  configMaps,
+  events,
+  leases,
+  namespaces,
+  pods,
+  serviceAccounts,
+  statefulSets,
+} from '../../../src/client/resources.ts';
 import { loadTlsMaterial } from '../../../src/platform/os/net/tls.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { Workspace } from '../../upgrade/builds.ts';
@@ -68,7 +76,24 @@ it(
     await client.resource(namespaces).create({ metadata: { name: 'after' } });
     await vi.waitFor(() => client.resource(serviceAccounts).get('default', 'after'), polling);
 
-    await fill();
+    const labels = { app: 'db' };
+    const template = { metadata: { labels }, spec: { containers: [{ name: 'db', image: 'db' }] } };
+    const set = { metadata: { name: 'db' }, spec: { selector: { matchLabels: labels }, template } };
+    await client.resource(statefulSets).create(set, namespace);
+    const findPod = () => vi.waitFor(() => client.resource(pods).get('db-0', namespace), polling);
+    const { uid } = (await findPod()).metadata;
+    const flood = async (resource, body) => {
+      for (;;)
+        await client.resource(resource).create({ metadata: { generateName: 'a' }, ...body }, namespace);
+    };
+    const event = { involvedObject: { namespace }, message: 'x'.repeat(10_000) };
+    await expect(flood(events, event)).rejects.toThrow('no room for more Events');
+    for (const bytes of [1e6, 10_000, 1])
+      await expect(flood(configMaps, { data: { a: 'x'.repeat(bytes) } })).rejects.toThrow(noSpace);
+    // This takes the space that the deletion frees.
+    await maps.patch(`m${deleted}`, { data: { c: 'x'.repeat(30_000) } }, { type: 'merge', namespace });
+    await client.resource(pods).delete('db-0', { namespace, gracePeriodSeconds: 0 });
+    await vi.waitFor(async () => expect((await findPod()).metadata.uid).not.toBe(uid), polling);
     await workspace.stop('s');
     await start(32);
     await vi.waitFor(create, polling);
