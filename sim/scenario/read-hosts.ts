@@ -25,10 +25,11 @@ export interface RawNodeGroup extends RawServerGroup, ValuesOf<typeof nodeGroupK
 const serversMax = 9;
 export const agentsMax = 1000;
 
-function groupsSchema(minimum: number, maximum: number, properties: Schema): Schema {
+/** `total` describes the short form, which is the number of hosts. */
+function groupsSchema(minimum: number, maximum: number, properties: Schema, total?: Schema): Schema {
   const count = { type: 'integer', minimum, maximum };
   const group = objectSchema({ count, zone: { type: 'string', minLength: 1 }, ...properties });
-  return either({ type: 'array' }, { type: 'array', items: group, minItems: minimum }, count);
+  return either({ type: 'array' }, { type: 'array', items: group, minItems: minimum }, total ?? count);
 }
 
 export const serversSchema = groupsSchema(1, serversMax, {});
@@ -53,7 +54,23 @@ export const nodeGroupKeys = {
   },
 } as const;
 
-export const agentsSchema = groupsSchema(0, agentsMax, { joined: { type: 'boolean' }, ...nodeGroupKeys });
+const agentGroupKeys = { joined: { type: 'boolean' }, ...nodeGroupKeys };
+export const agentsSchema = groupsSchema(0, agentsMax, agentGroupKeys);
+
+/** Returns the schemas of `servers` and `agents` for a kind of cluster that allows fewer hosts. */
+export function hostSchemasOf(
+  serverCounts: readonly number[],
+  agentCountMax: number,
+): Readonly<Record<string, Schema>> {
+  return {
+    servers: groupsSchema(1, Math.max(...serverCounts), {}, { enum: serverCounts }),
+    agents: groupsSchema(0, agentCountMax, agentGroupKeys, {
+      type: 'integer',
+      minimum: 1,
+      maximum: agentCountMax,
+    }),
+  };
+}
 
 /** Returns the zone of each server, in order. */
 export function readServerZones(

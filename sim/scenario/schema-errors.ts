@@ -60,7 +60,7 @@ function schemaError(error: ErrorObject): SchemaError {
       };
     }
     case 'enum': {
-      const allowed = params['allowedValues'] as readonly string[];
+      const allowed = (params['allowedValues'] as readonly unknown[]).map(String);
       const near = typeof error.data === 'string' ? suggestion(error.data, allowed) : '';
       const message = `${where} is ${formatValue(error.data)}; expected one of ${allowed.join(', ')}${near}`;
       return { path, message };

@@ -69,7 +69,41 @@ mirrors: {docker.io: {endpoint: [http://localhost:5000]}}`);
     expect(zonesOf(await withCounts(1, 1))).toBe('1a 2b');
     expect(zonesOf(await withCounts(2, 1))).toBe('1a 2b 3a');
     expect(zonesOf(await withCounts(2, 0))).toBe('1a 3a');
-    expect(zonesOf(await withCounts(1, 2))).toBe('1a 2b 3b');
+    expect(zonesOf(await withCounts(1, 2))).toBe('1a 2b 4b');
+  });
+
+  it('gives the disk of a removed node only to that node', async () => {
+    const withZones = async (zones) =>
+      zonesOf(await apply(`cluster: {agents: [${[...zones].map((zone) => `{zone: ${zone}}`)}]}`));
+    expect(await withZones('ab')).toBe('1a 2b');
+    expect(await withZones('a')).toBe('1a');
+    expect(await withZones('acb')).toBe('1a 2b 3c');
+    expect(await withZones('ad')).toBe('1a 4d');
+    expect(await withZones('cb')).toBe('2b 3c');
+  });
+
+  it('recognizes a node that 0.7.0 removed without a record', async () => {
+    await apply('cluster: {agents: [{zone: a}, {zone: b}]}');
+    const { settings } = await apply('cluster: {agents: [{zone: a}]}');
+    writeFileSync(join(root, 'data/cluster.json'), JSON.stringify({ ...settings, removedNodes: undefined }));
+    expect(zonesOf(await apply('cluster: {agents: [{zone: a}, {zone: c}, {zone: b}]}'))).toBe('1a 2b 3c');
+  });
+
+  it('keeps a node whose group is edited within its zone', async () => {
+    await apply('cluster: {agents: 2}');
+    expect(zonesOf(await apply('cluster: {agents: [{zone: a}, {zone: b}]}'))).toBe('1a 2b');
+    const edited =
+      '[{zone: b, labels: {db: ""}}, {zone: a, taints: [{key: k, value: "", effect: NoSchedule}]}]';
+    expect(zonesOf(await apply(`cluster: {agents: ${edited}}`))).toBe('1a 2b');
+  });
+
+  it('is rejected if a new node could only get the number of a removed one', async () => {
+    await apply('cluster: {agents: [{zone: a, count: 16}]}');
+    const text = 'cluster: {agents: [{zone: a}, {zone: b}]}';
+    await apply('cluster: {agents: [{zone: a}]}');
+    await expect(plan(text)).rejects.toThrow('including the removed ones');
+    rmSync(join(root, 'data/agent-7'), { recursive: true });
+    expect(zonesOf(await plan(text))).toBe('1a 7b');
   });
 
   it('is a change if a file that it names was edited, but not if a log has grown', async () => {
@@ -91,8 +125,19 @@ mirrors: {docker.io: {endpoint: [http://localhost:5000]}}`);
     ['clutser: {}', ':1: unknown key "clutser"'],
     ['cluster:\n  timing: fast', ':2: '],
     ['cluster:\n  agents:\n    - {zoen: a}', ':3: '],
-    ['cluster: {servers: 2}', 'use 1, 3 or 5'],
-    ['cluster: {agents: 17}', 'use 1 to 16'],
+    ['cluster: {servers: 2}', 'expected one of 1, 3, 5'],
+    ['cluster: {servers: "1"}', 'expected one of 1, 3, 5'],
+    ['cluster: {servers: [{count: 2}]}', 'use 1, 3 or 5'],
+    ['cluster: {agents: 17}', 'from 1 to 16'],
+    ['cluster: {agents: "2"}', 'from 1 to 16'],
+    ['cluster: {agents: [{count: 9}, {count: 8}]}', 'use 1 to 16'],
+    ['mounts:\n  - source: .\n    read-only:', ':3: invalid read-only: it is empty'],
+    ['mounts: [{source: ., read-only: ""}]', 'invalid read-only: it is empty'],
+    ['mounts: [{source: ""}]', 'invalid source: it is empty'],
+    ['mounts: [{source: ., target: ~}]', 'invalid target: it is empty'],
+    ['host-cidr:', 'invalid host-cidr: it is empty'],
+    ['publish:\n  -', 'invalid publish: it is empty'],
+    ['server: {enable: }', 'invalid enable: it is empty'],
     ['cluster: {agents: [{joined: false}]}', 'only a scenario supports'],
     ['cluster: {agents: [{capacity: {cpus: 1}}]}', 'unknown resource cpus'],
     ['server:\n  enabel: traefik', ':2: unknown key "enabel"'],

@@ -142,6 +142,18 @@ eventually on one 'ls /tmp/full >&2'; summary agent-1; echo ,; summary agent-2; 
     expect(grown.workingSetBytes - first.workingSetBytes).toBeGreaterThan(150 * mebibyte);
     expect(same.workingSetBytes - second.workingSetBytes).toBeLessThan(50 * mebibyte);
 
+    // `one` has the mounts within the node's root, and `user` has a subPath. Neither container restarts.
+    const replaced = await run(`has() { [ "$(on $1 "cat '$2'" 2>&-)" = $3 ]; }
+mv src src.old; mkdir -p src/sub; echo moved >src/sub/a; eventually has user /sub/a moved
+mkdir -p new/sub; echo deleted >new/sub/a; rm -r src; mv new src
+eventually has user /sub/a deleted; eventually has one /node/src/sub/a deleted
+rmdir 'read only'; drydock local list dev | grep -c 'is missing'
+mkdir 'read only'; echo new >'read only/a'; eventually has one '/node/mnt/read only/a' new
+on one '! touch "/node/mnt/read only/file" 2>&-'
+rm -r src; mv src.old src; eventually on user 'ls /sub/of-user'
+kubectl get pods -o 'jsonpath={..restartCount}'; drydock local list dev | grep -c 'was replaced' || :`);
+    expect(replaced).toBe('2\n/sub/of-user\n0 0 00\n');
+
     for (const target of ['/var', '/etc/app', '/run', '$HOME']) {
       const refusal =
         await run(`${file([{ source: 'src', target: 'TARGET' }])}; sed -i "s,TARGET,${target}," cluster.yaml

@@ -43,5 +43,6 @@ export function clusterText(cluster: ClusterDescription): string {
     clustersTable([cluster]),
     textTable(['NODE', 'STATE', 'PID'], nodes),
     ...(ports.length === 0 ? [] : [textTable(['SERVICE', 'TYPE', 'PORT', 'ADDRESS'], ports)]),
+    ...(cluster.notices.length === 0 ? [] : [cluster.notices.join('\n')]),
   ].join('\n\n');
 }

@@ -5,12 +5,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
 
-import {
-  agentsSchema,
-  readNodeGroups,
-  readServerZones,
-  serversSchema,
-} from '../../../sim/scenario/read-hosts.ts';
+import { hostSchemasOf, readNodeGroups, readServerZones } from '../../../sim/scenario/read-hosts.ts';
 import type { RawNodeGroup, RawServerGroup } from '../../../sim/scenario/read-hosts.ts';
 import { compileSchema, schemaErrors } from '../../../sim/scenario/schema-errors.ts';
 import { objectSchema, type Report } from '../../../sim/cluster/input/schema.ts';
@@ -31,6 +26,7 @@ import type { GivenSettings, SettingGroup } from './setting.ts';
 import { agentTable, nodeTable } from './tables.ts';
 
 const keys = ['cluster', 'server', 'agent', 'mirrors', 'host-cidr', 'publish', 'machine-ports', 'mounts'];
+const serverCounts = [1, 3, 5];
 /** The supervisor has a listener for each. */
 const machinePortsMax = 64;
 /** The settings that name where a host writes. */
@@ -42,7 +38,7 @@ type Table = SettingTable<readonly SettingGroup[]>;
 export async function readClusterFile(given: string): Promise<ClusterFile> {
   const path = resolve(given);
   const root = YamlField.read(path);
-  root.fields(keys);
+  for (const field of root.fields(keys)) rejectEmptyValues(field);
   const notices: string[] = [];
   const warn = (warning: string): void => void notices.push(`${path}: ${warning}`);
   const hosts = readHosts(root.field('cluster'), warn);
@@ -75,12 +71,22 @@ export async function readClusterFile(given: string): Promise<ClusterFile> {
   };
 }
 
+/** An empty value would read as the default, such as a writable mount. Only a label or a taint may have "". */
+function rejectEmptyValues(field: YamlField, allowsEmptyText = false): void {
+  const { shape } = field.node;
+  if (!field.isSet || (shape === 'scalar' && field.text() === '' && !allowsEmptyText))
+    throw field.error(`invalid ${field.name}: it is empty; give it a value, or remove it`);
+  const children = shape === 'mapping' ? field.entries() : field.isList ? field.items() : [];
+  for (const child of children)
+    rejectEmptyValues(child, field.name === 'labels' || (field.name === 'taints' && child.name === 'value'));
+}
+
 /** Reads the keys that a scenario's `cluster` has too, by the same rules. */
 function readHosts(
   field: YamlField,
   warn: (warning: string) => void,
 ): Pick<ClusterFile, 'servers' | 'nodes'> {
-  const schema = objectSchema({ cluster: objectSchema({ servers: serversSchema, agents: agentsSchema }) });
+  const schema = objectSchema({ cluster: objectSchema(hostSchemasOf(serverCounts, agentsMax)) });
   const validate = compileSchema<{
     readonly cluster: {
       readonly servers?: number | readonly RawServerGroup[];
@@ -97,7 +103,7 @@ function readHosts(
   };
   const { servers, agents } = value.cluster;
   const zones = servers === undefined ? undefined : readServerZones(servers, report);
-  if (zones !== undefined && ![1, 3, 5].includes(zones.length))
+  if (zones !== undefined && !serverCounts.includes(zones.length))
     report(['cluster', 'servers'], ` has ${zones.length} hosts; use 1, 3 or 5`);
   if (zones?.some((zone) => zone !== undefined) === true)
     warn('the zones of servers have no effect, because the servers of a local cluster are not nodes');

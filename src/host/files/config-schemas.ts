@@ -97,8 +97,9 @@ export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
     token: text,
     servers: { type: 'integer', enum: [1, 3, 5] },
     agents: { type: 'integer', minimum: 1, maximum: 16 },
-    // Ajv's types cannot express these two.
+    // Ajv's types cannot express these three.
     nodes: plannedNodesSchema as never,
+    removedNodes: plannedNodesSchema as never,
     definition: definitionSchema as never,
     basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
     loopbackBlock: { type: 'integer', minimum: 1, maximum: 223, nullable: true },

@@ -62,6 +62,11 @@ export class NamespaceHost {
     return this.#power !== undefined;
   }
 
+  /** The PID of the host's init process on the machine. The host must be up. */
+  get initPid(): number {
+    return must(this.#power, `${this.name} is down`).init;
+  }
+
   /** Whether the switch forwards the host's packets. Each boot connects the host. */
   get isConnected(): boolean {
     return this.isUp && this.#isConnected;

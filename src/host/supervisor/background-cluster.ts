@@ -174,7 +174,8 @@ async function withLockWhenFree<T>(directory: string, work: () => Promise<T>): P
 
 /**
  * Starts the supervisor in the background unless it runs, and waits until the cluster is ready. It also starts and
- * connects the hosts that are stopped or disconnected. `flags` are those of `drydock local run`. If `signal` aborts first, a supervisor that this call has started is stopped.
+ * connects the hosts that are stopped or disconnected, and restarts those with a stale mount. `flags` are those of
+ * `drydock local run`. If `signal` aborts first, a supervisor that this call has started is stopped.
  *
  * @throws UserError
  */
@@ -200,8 +201,8 @@ export async function startCluster(
     if (cluster?.state !== 'starting') await sleep(pollMillis);
   }
   started?.child.unref();
-  for (const { name, state } of must(cluster).nodes)
-    if (state !== 'running') await requestControl(dataDirectory, { change: { action: 'start', host: name } });
+  for (const { name } of must(cluster).nodes)
+    await requestControl(dataDirectory, { change: { action: 'start', host: name } });
 }
 
 function spawnSupervisor(

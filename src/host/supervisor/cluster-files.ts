@@ -4,19 +4,20 @@ import { join } from 'node:path';
 
 import { diskError } from '../../platform/os/system-errors.ts';
 import { UserError } from '../../base/user-error.ts';
-import { agentsMax, nodesOf, planCluster } from './cluster-plan.ts';
+import { disksDirectory } from '../data-directory.ts';
+import { agentNameOf, agentsMax, nodesOf, planCluster } from './cluster-plan.ts';
 import type { ClusterPlan, NamespaceSettings, SavedPlan } from './cluster-plan.ts';
 import { localClusterFormat, migrateClusterPlan } from '../../migrations/local-cluster.ts';
 import { savedPlanSchema } from '../files/config-schemas.ts';
 import { writeConfig } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
-import { integerOption } from '../options.ts';
+import { integerOption, usageError } from '../options.ts';
 import { checkDirectoryVersion, writeHostConfig } from '../files/directory-format.ts';
-import type { ClusterFile } from './cluster-definition.ts';
+import type { ClusterFile, PlannedNode } from './cluster-definition.ts';
 import { checkMounts } from './node-files.ts';
 import { numberNodes, plainNode } from './number-nodes.ts';
-import { writeHostSettings } from './host-settings.ts';
+import { readNodeLabels, writeHostSettings } from './host-settings.ts';
 import { cannotChange, checkDefinition } from './check-definition.ts';
 import { equalJson } from '../../api/formats/json.ts';
 
@@ -59,7 +60,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     version: localClusterFormat.version,
     token: saved?.token ?? randomBytes(16).toString('hex'),
     servers,
-    ...planNodes(saved, options.file, agents),
+    ...planNodes(dataDirectory, saved, options.file, agents),
     definition: options.file?.definition ?? saved?.definition,
     basePort,
     ...(namespaces === undefined ? { loopbackBlock } : { namespaces }),
@@ -84,20 +85,41 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
 
 /** Without a file, the nodes that stay keep their labels, taints and capacity. */
 function planNodes(
+  dataDirectory: string,
   saved: SavedPlan | undefined,
   file: ClusterFile | undefined,
   agents: number,
-): Pick<SavedPlan, 'agents' | 'nodes'> {
+): Pick<SavedPlan, 'agents' | 'nodes' | 'removedNodes'> {
   const existing = saved === undefined ? [] : nodesOf(saved);
   const kept = file === undefined ? existing : [];
+  const removed = saved === undefined ? [] : findRemovedNodes(dataDirectory, saved);
   const nodes = numberNodes(
     file?.nodes ?? Array.from({ length: agents }, (_, i) => kept[i] ?? plainNode),
     existing,
+    removed,
   );
+  const left = [...existing, ...removed]
+    .filter(({ number }) => !nodes.some((node) => node.number === number))
+    .toSorted((a, b) => a.number - b.number);
+  if (nodes.some(({ number }) => number > agentsMax))
+    throw usageError(
+      `cannot add a node, because a cluster has at most ${agentsMax}, including the removed ones that keep their disks (${left.map(agentNameOf).join(', ')}): return such a node to the file, or move its directories out of ${dataDirectory} and ${join(dataDirectory, disksDirectory)}`,
+    );
   return {
     agents: nodes.length,
     nodes: equalJson(nodes, nodesOf({ agents: nodes.length })) ? undefined : nodes,
+    removedNodes: left.length === 0 ? undefined : left,
   };
+}
+
+/** Returns the removed nodes that still have a directory. 0.7.0 recorded their labels only in their settings. */
+function findRemovedNodes(dataDirectory: string, saved: SavedPlan): readonly PlannedNode[] {
+  return nodesOf({ agents: agentsMax }).flatMap((plain) => {
+    const isSame = ({ number }: PlannedNode): boolean => number === plain.number;
+    const directory = join(dataDirectory, agentNameOf(plain));
+    if (nodesOf(saved).some(isSame) || !existsSync(directory)) return [];
+    return saved.removedNodes?.find(isSame) ?? { ...plain, labels: readNodeLabels(directory, saved) };
+  });
 }
 
 /** Returns the flags that cannot change. The store holds the servers' addresses, which on the loopback have ports. */
@@ -130,7 +152,10 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
 }
 
 export function isSaved(dataDirectory: string, { settings }: ClusterPlan): boolean {
-  return equalJson(readSavedPlan(dataDirectory), JSON.parse(JSON.stringify(settings)));
+  // The removed nodes do not affect a running cluster.
+  const plain = (plan: SavedPlan | undefined): unknown =>
+    JSON.parse(JSON.stringify({ ...plan, removedNodes: undefined }));
+  return equalJson(plain(readSavedPlan(dataDirectory)), plain(settings));
 }
 
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */

@@ -19,6 +19,12 @@ export const podGraceMillis = 2000;
 /** `exited` means that the server or agent has exited by itself, or was killed. Its pods may still run. */
 export type HostState = 'running' | 'disconnected' | 'exited' | 'stopped';
 
+export interface MountState {
+  /** The hosts that keep a replaced source of a mount until they boot again. */
+  readonly staleHosts: readonly string[];
+  readonly notices: readonly string[];
+}
+
 /** What the supervisor gives to its hosts. */
 export interface ClusterParts {
   readonly dataDirectory: string;
@@ -44,6 +50,8 @@ export interface ClusterHosts {
   stop(name: string, isForced: boolean): Promise<void>;
   /** @throws UserError if these hosts have no network of their own */
   setConnected(name: string, isConnected: boolean): Promise<void>;
+  /** Mounts the sources again that the machine has replaced. Absent if the hosts have the machine's own files. */
+  refreshMounts?(): Promise<MountState>;
   /** Reports whether the host accepts connections at `address`. */
   isListening(address: Address): Promise<boolean>;
   /** Reports whether the status of `node` can be from the present boot of its host. */

@@ -48,6 +48,8 @@ export interface SavedPlan extends Pick<ServerSettings, 'appliesManifestSubdirec
   readonly agents: number;
   /** Absent if the agents are numbered from 1, and have no labels, taints or capacity. */
   readonly nodes?: readonly PlannedNode[] | undefined;
+  /** The nodes that have left the plan, and whose directories wait for their return. Absent if there are none. */
+  readonly removedNodes?: readonly PlannedNode[] | undefined;
   readonly definition?: ClusterDefinition | undefined;
   readonly basePort: number;
   readonly loopbackBlock?: number | undefined;

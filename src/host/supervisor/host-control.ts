@@ -46,7 +46,8 @@ export class HostControl {
     if (waits === true)
       await Promise.race([this.#started.promise, sleep(waitMillisMax, undefined, { ref: false })]);
     if (change !== undefined) await this.#enqueue(() => this.#change(change.action, change.host));
-    return this.describe();
+    const { notices = [] } = (await this.#hosts.refreshMounts?.()) ?? {};
+    return { ...this.describe(), notices: [...this.#remarks.notices, ...notices] };
   }
 
   addNotices(notices: readonly string[]): void {
@@ -114,8 +115,10 @@ export class HostControl {
         throw new UserError(`cannot ${action} ${name}, because it is stopped: start it first`);
       return await this.#hosts.setConnected(name, action === 'connect');
     }
-    if (state === 'disconnected') await this.#hosts.setConnected(name, true);
-    if (state === 'stopped' || state === 'exited')
+    const isStale = (await this.#hosts.refreshMounts?.())?.staleHosts.includes(name) === true;
+    if (isStale) await this.#hosts.stop(name, false);
+    else if (state === 'disconnected') await this.#hosts.setConnected(name, true);
+    if (isStale || state === 'stopped' || state === 'exited')
       await this.#waitForPort(await this.#start(name), host.listen);
   }
 

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { isForKubelets } from '../../api/meta/kubelet-labels.ts';
 import { formatTaint } from '../../cluster/agent/node-metadata.ts';
 import { localSettingsFile } from '../data-directory.ts';
-import { writeConfig } from '../files/config-file.ts';
+import { readTextIfExists, writeConfig } from '../files/config-file.ts';
 import type { SettingValues } from './cluster-definition.ts';
-import { agentNameOf, nodesOf, type ClusterPlan } from './cluster-plan.ts';
+import { agentNameOf, nodesOf, type ClusterPlan, type SavedPlan } from './cluster-plan.ts';
 
 /** The hosts' directories must exist. @throws DiskError */
 export function writeHostSettings(dataDirectory: string, { settings, servers }: ClusterPlan): void {
@@ -26,6 +26,18 @@ export function writeHostSettings(dataDirectory: string, { settings, servers }: 
       ...(mirrors && { 'private-registry': [registries] }),
     });
   }
+}
+
+/** Returns the labels of its group that the agent in `directory` was last given. @throws DiskError */
+export function readNodeLabels(
+  directory: string,
+  { definition }: SavedPlan,
+): Readonly<Record<string, string>> {
+  const values = JSON.parse(readTextIfExists(join(directory, localSettingsFile)) ?? '{}') as SettingValues;
+  const own = [values['node-label'] ?? []]
+    .flat()
+    .filter((label) => definition?.agent['node-label']?.includes(label) !== true);
+  return Object.fromEntries(own.map((label) => label.split('=')));
 }
 
 function write(directory: string, values: SettingValues): void {

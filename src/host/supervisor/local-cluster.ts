@@ -232,7 +232,7 @@ async function startAgents(context: StartupContext): Promise<void> {
   });
 }
 
-/** A removed agent keeps its directories, so that a node which is added later gets its data. */
+/** A removed agent keeps its directories, so that it has its data when it returns to the plan. */
 function removedAgentsOf({ dataDirectory, plan }: StartupContext): readonly string[] {
   return readdirSync(dataDirectory).filter(
     (name) => /^agent-\d+$/.test(name) && !plan.agents.some(({ nodeName }) => nodeName === name),

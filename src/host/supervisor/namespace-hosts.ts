@@ -10,6 +10,7 @@
  */
 
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Node } from '../../api/types/node.ts';
 import type { Service } from '../../api/types/service.ts';
@@ -31,13 +32,19 @@ import {
   type ClusterHosts,
   type ClusterParts,
   type HostState,
+  type MountState,
 } from './cluster-hosts.ts';
 import { hostsOf, publicationsOf, type AgentConfig, type ClusterPlan } from './cluster-plan.ts';
 import { watchMachineResolver, writeHostResolver } from './host-resolvers.ts';
 import { HostNetwork } from './host-network.ts';
+import { MountKeeper } from './mount-keeper.ts';
+import { mountsOnNode } from './node-files.ts';
 import { acceptsConnections, PortRelay } from './port-relay.ts';
 import { parsePublications } from './publications.ts';
 import { ServiceRelays, type ClusterAccess, type RelayedPort } from './service-relays.ts';
+
+/** No event reports that a source or one of its parents was replaced. A pod takes longer than this to start. */
+const mountPollMillis = 200;
 
 export class NamespaceHosts implements ClusterHosts {
   readonly plan: ClusterPlan;
@@ -46,6 +53,8 @@ export class NamespaceHosts implements ClusterHosts {
   readonly #network: HostNetwork;
   readonly #platform = createOsPlatform({ hostname: 'drydock-local' });
   readonly #hosts = new Map<string, NamespaceHost>();
+  /** The mounts of the nodes that are up. */
+  readonly #mounts = new Map<string, MountKeeper>();
   readonly #api: ApiRelays;
   readonly #services: ServiceRelays;
   readonly #unwatchResolver = watchMachineResolver(() => this.#updateResolvers());
@@ -74,8 +83,6 @@ export class NamespaceHosts implements ClusterHosts {
     const network = await HostNetwork.open(parts);
     const hosts = new NamespaceHosts(parts, network);
     try {
-      for (const { name, listen } of hostsOf(parts.plan))
-        hosts.#hosts.set(name, new NamespaceHost(network.switch, network.layoutOf(name, listen.host)));
       await hosts.#api.listen();
     } catch (error) {
       await hosts.close();
@@ -95,10 +102,10 @@ export class NamespaceHosts implements ClusterHosts {
   }
 
   async start(name: string, isHeld = false): Promise<Child> {
-    const { children, leftovers } = this.#parts;
-    const host = this.#host(name);
+    const { children } = this.#parts;
     writeHostResolver(this.#network.diskOf(name), this.#network.machine.nameserver);
-    if (!host.isUp) leftovers.recordProcess(name, await host.boot());
+    if (this.#hosts.get(name)?.isUp !== true) await this.#boot(name);
+    const host = this.#host(name);
     if (!host.isConnected) await host.setConnected(true);
     const { args, environment } = this.#network.commandOf(name);
     const hasChannel = roleOf(name) === 'agent';
@@ -108,8 +115,39 @@ export class NamespaceHosts implements ClusterHosts {
     return child;
   }
 
+  /** Each boot has its own layout, because the sources of mounts may have changed. */
+  async #boot(name: string): Promise<void> {
+    const { listen } = must(hostsOf(this.plan).find((each) => each.name === name));
+    const layout = this.#network.layoutOf(name, listen.host);
+    const host = new NamespaceHost(this.#network.switch, layout);
+    this.#hosts.set(name, host);
+    this.#parts.leftovers.recordProcess(name, await host.boot());
+    if (layout.root === undefined) return;
+    const mounts = mountsOnNode(this.plan.settings.definition, layout.root);
+    this.#mounts.set(name, new MountKeeper(this.#network.switch, host, mounts));
+  }
+
+  async refreshMounts(): Promise<MountState> {
+    await Promise.all(this.#mounts.values().map((keeper) => keeper.refresh()));
+    return {
+      staleHosts: [...this.#mounts].filter(([, { isStale }]) => isStale).map(([name]) => name),
+      notices: [...this.#mounts.values()].flatMap(({ notices }) => notices),
+    };
+  }
+
+  async #keepMounts({ print }: ClusterAccess, signal: AbortSignal): Promise<void> {
+    if (this.plan.settings.definition?.mounts[0] === undefined) return;
+    for (let printed: readonly string[] = []; !signal.aborted; await sleep(mountPollMillis)) {
+      const { notices } = await this.refreshMounts();
+      for (const notice of notices) if (!printed.includes(notice)) print(notice);
+      printed = notices;
+    }
+  }
+
   async stop(name: string, isForced: boolean): Promise<void> {
-    const host = this.#host(name);
+    const host = this.#hosts.get(name);
+    if (host === undefined) return;
+    this.#mounts.delete(name);
     const child = this.#parts.children.find(name);
     this.#started.delete(name);
     if (isForced && host.isUp) await host.setConnected(false);
@@ -158,7 +196,11 @@ export class NamespaceHosts implements ClusterHosts {
   }
 
   async run(access: ClusterAccess, signal: AbortSignal): Promise<void> {
-    await Promise.all([this.#api.run(access.platform, signal), this.#services.run(access, signal)]);
+    await Promise.all([
+      this.#api.run(access.platform, signal),
+      this.#services.run(access, signal),
+      this.#keepMounts(access, signal),
+    ]);
   }
 
   async close(): Promise<void> {

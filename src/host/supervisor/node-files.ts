@@ -130,14 +130,19 @@ async function pathsInSettingFiles(definition: ClusterDefinition | undefined): P
   ];
 }
 
-function declaredMounts(
+/** Returns the declared mounts with the targets that they have on a node. */
+export function mountsOnNode(
   definition: ClusterDefinition | undefined,
   { links }: MachineFiles,
 ): readonly Mount[] {
-  return (definition?.mounts ?? []).map(({ source, target, isReadOnly }) => {
+  return (definition?.mounts ?? []).map((mount) => ({ ...mount, target: followLinks(mount.target, links) }));
+}
+
+function declaredMounts(definition: ClusterDefinition | undefined, files: MachineFiles): readonly Mount[] {
+  return mountsOnNode(definition, files).map(({ source, target, isReadOnly }) => {
     if (!existsSync(source))
       throw new UserError(`${definition!.path}: cannot mount ${source}: it does not exist`, { exitCode: 2 });
-    return { source: realpathSync(source), target: followLinks(target, links), isReadOnly };
+    return { source: realpathSync(source), target, isReadOnly };
   });
 }
 

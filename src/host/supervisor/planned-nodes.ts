@@ -66,7 +66,7 @@ export async function deleteRemovedNodes(client: ApiClient, names: readonly stri
       const name = values.find((one) => names.includes(one));
       return name === undefined || claimRef === undefined
         ? []
-        : `the data of the claim ${claimRef.namespace}/${claimRef.name} stays with the removed node ${name}: add a node to get it back, or delete the claim`;
+        : `the data of the claim ${claimRef.namespace}/${claimRef.name} stays with the removed node ${name}: add that node again, with the same zone and labels, to get it back`;
     },
   );
 }

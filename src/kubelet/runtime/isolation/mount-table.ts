@@ -21,8 +21,12 @@ export interface HostMount {
 
 /** Returns the agent's mounts. A later mount hides an earlier one at the same path. */
 export async function readMountTable(disk: Disk): Promise<readonly HostMount[]> {
-  const lines = ((await readKernelFile(disk, '/proc/self/mountinfo')) ?? '').split('\n');
-  return lines
+  return parseMountTable((await readKernelFile(disk, '/proc/self/mountinfo')) ?? '');
+}
+
+export function parseMountTable(text: string): readonly HostMount[] {
+  return text
+    .split('\n')
     .filter((line) => line !== '')
     .map((line) => {
       const [mount = '', filesystem = ''] = line.split(' - ');
