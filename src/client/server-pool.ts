@@ -5,7 +5,9 @@ import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
+import { ignoredEvents } from '../platform/streams.ts';
 import { RestClientMetrics } from './client-metrics.ts';
+import { ServerSlowness } from './server-slowness.ts';
 import { ServerWatchdog } from './server-watchdog.ts';
 import { StreamGuard } from './stream-guard.ts';
 
@@ -46,11 +48,16 @@ const probePath = '/livez?exclude=etcd';
 const probeTimeoutMillis = 2000;
 /** With a single server there is nothing to fail over to, so a server that is merely busy gets more time. */
 const onlyServerProbeTimeoutMillis = 9000;
+/** A timer that is this late shows that the client itself has stalled, so a response may be waiting in its socket. */
+const lateTimerMillis = 200;
+/** The failure of such a request is that of the node, pod or Service behind the server. */
+const proxyPath = /^\/api\/v1\/(?:nodes|namespaces\/[^/]+\/(?:pods|services))\/[^/]+\/proxy\b/;
 
 /**
  * Sends requests to one API server at a time, and fails over to the next in order. Failing over also breaks
  * the open streams, because a server that fails requests may have stopped reporting changes too. A
- * ServerWatchdog detects dead servers before requests time out.
+ * ServerWatchdog detects dead servers before requests time out. While the servers are slow, all timeouts have a
+ * floor, and the client stays with a server that runs for at least that long.
  */
 export class ServerPool {
   readonly #platform: Platform;
@@ -58,11 +65,15 @@ export class ServerPool {
   readonly #metrics: RestClientMetrics | undefined;
   /** The server in use. */
   #current: Address;
+  #movedAtMillis = -Infinity;
+  readonly #slowness: ServerSlowness;
+  readonly #addresses = new Map<string, Address>();
   readonly #watchdogs = new Map<Address, ServerWatchdog>();
 
   constructor(platform: Platform, options: ServerPoolOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#slowness = new ServerSlowness(platform.clock);
     this.#metrics = platform.metrics?.group(RestClientMetrics);
     this.#current = must(this.#servers()[0], 'an API client requires at least one server');
   }
@@ -84,15 +95,16 @@ export class ServerPool {
       const { faults } = this.#platform;
       if (!idempotent) faults.reach('client.before-write');
       try {
-        const response = await this.#exchangeWith(server, request, timeoutMillis);
+        const response = await this.#exchangeWith(server, request, this.#withFloor(timeoutMillis));
         if (!idempotent) faults.reach('client.after-write');
         if (faults.rare('client.reconnect'))
           this.#fail(server, new NetworkError('ECONNRESET', 'injected reconnect'));
-        if (!cannotServe(response.status)) return response;
+        if (!cannotServe(response.status) || this.#staysWith(server, request)) return response;
         if (!followsNewLeader(response)) this.#failOver(server, `status ${response.status}`);
         if (!idempotent || attemptsLeft === 0) return response;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
+        if (error.code === 'ETIMEDOUT' && this.#staysWith(server, request)) throw error;
         this.#fail(server, error);
         // Only a refused connection proves that nothing was sent.
         if (!(idempotent || error.code === 'ECONNREFUSED') || attemptsLeft === 0) throw error;
@@ -114,10 +126,11 @@ export class ServerPool {
     const stream = this.#guard(server, this.#options.watchIdleMillis, signal);
     this.#watchdogOf(server).opening(stream);
     try {
-      const response = await this.#send(server, request, stream, timeoutMillis);
+      const response = await this.#send(server, request, stream, this.#withFloor(timeoutMillis));
       this.#metrics?.observe(server, request.method, response.status);
       this.#watchdogOf(server).watching(stream);
-      if (cannotServe(response.status)) this.#failOver(server, `status ${response.status}`);
+      if (cannotServe(response.status) && !this.#staysWith(server, request))
+        this.#failOver(server, `status ${response.status}`);
       return { status: response.status, body: this.#guarded(server, stream, response) };
     } catch (error) {
       stream.close();
@@ -129,7 +142,7 @@ export class ServerPool {
 
   /** Ends all requests and streams on the servers that are lost, and continues with `next`. */
   leave(isLost: (server: Address) => boolean, next: Address): void {
-    if (isLost(this.#current)) this.#failOver(this.#current, serverLostMessage, next);
+    if (isLost(this.#current)) this.#failOver(this.#current, serverLostMessage, this.#intern(next));
     for (const [server, watchdog] of this.#watchdogs) {
       if (server === this.#current || !isLost(server)) continue;
       watchdog.breakRequests(serverLostMessage);
@@ -228,27 +241,77 @@ export class ServerPool {
    */
   async #probe(server: Address): Promise<void> {
     const { tls, isInProcess, userAgent } = this.#options;
-    const timeoutMillis = this.#servers().length > 1 ? probeTimeoutMillis : onlyServerProbeTimeoutMillis;
+    const { clock } = this.#platform;
+    const hasAlternative = this.#servers().length > 1;
+    const timeoutMillis = this.#withFloor(hasAlternative ? probeTimeoutMillis : onlyServerProbeTimeoutMillis);
+    const startMillis = clock.monotonicMillis();
     const request = {
       method: 'GET',
       path: probePath,
       headers: { 'user-agent': userAgent },
       body: emptyBytes,
     };
-    const guard = new StreamGuard(this.#platform.clock, timeoutMillis, undefined, () => {});
+    const guard = new StreamGuard(clock, timeoutMillis, undefined, () => {});
+    const breakIfDown = async (): Promise<void> => {
+      if (await this.#isHostDown(server))
+        guard.break(`no response from its host for ${probeTimeoutMillis} ms`);
+    };
+    if (hasAlternative && timeoutMillis > probeTimeoutMillis) void breakIfDown();
     try {
       const options = { tls, isInProcess, isShared: true, signal: guard.signal, timeoutMillis };
       await readAll(await this.#platform.network.http.request(server, request, options));
       guard.complete();
+      this.#slowness.recordResponse(clock.monotonicMillis() - startMillis);
     } catch (error) {
       guard.close();
-      throw error instanceof NetworkError ? failureOf(guard, error) : error;
+      if (!(error instanceof NetworkError)) throw error;
+      const failure = failureOf(guard, error);
+      if (failure.code === 'ETIMEDOUT' && hasAlternative) void this.#recordSilence(server);
+      throw failure;
     }
+  }
+
+  /** One silent server may hang. If most are silent although this one's host responds, they are overloaded. */
+  async #recordSilence(server: Address): Promise<void> {
+    if (this.#slowness.recordSilence(server, this.#servers().length) && !(await this.#isHostDown(server)))
+      this.#slowness.recordOverload();
+  }
+
+  /** The kernel of a slow host accepts a connection at once, so the floor need not delay the failover from a dead one. */
+  async #isHostDown(server: Address): Promise<boolean> {
+    const { clock, network } = this.#platform;
+    const lateMillis = clock.monotonicMillis() + probeTimeoutMillis + lateTimerMillis;
+    try {
+      (await network.streams.connect(server, ignoredEvents, { timeoutMillis: probeTimeoutMillis })).destroy();
+      return false;
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+      return (
+        error.code === 'EHOSTUNREACH' || (error.code === 'ETIMEDOUT' && clock.monotonicMillis() < lateMillis)
+      );
+    }
+  }
+
+  #withFloor(timeoutMillis: number): number {
+    return Math.max(timeoutMillis, this.#slowness.floorMillis);
+  }
+
+  /** Reports whether the client keeps using a server that runs, but has not served `request`. */
+  #staysWith(server: Address, { path }: HttpRequest): boolean {
+    const usedMillis = this.#platform.clock.monotonicMillis() - this.#movedAtMillis;
+    return server === this.#current && (usedMillis < this.#slowness.floorMillis || proxyPath.test(path));
   }
 
   #servers(): readonly Address[] {
     const { servers } = this.#options;
-    return typeof servers === 'function' ? servers() : servers;
+    return (typeof servers === 'function' ? servers() : servers).map((server) => this.#intern(server));
+  }
+
+  /** The pool compares addresses by identity, but a list may have new objects at each call. */
+  #intern(server: Address): Address {
+    const key = `${server.host}:${server.port}`;
+    if (!this.#addresses.has(key)) this.#addresses.set(key, server);
+    return this.#addresses.get(key)!;
   }
 
   #watchdogOf(server: Address): ServerWatchdog {
@@ -277,6 +340,7 @@ export class ServerPool {
     const next = preferred ?? must(servers[(servers.indexOf(server) + 1) % servers.length]);
     if (server !== this.#current || next === server) return;
     this.#current = next;
+    this.#movedAtMillis = this.#platform.clock.monotonicMillis();
     const { host, port } = next;
     this.#platform.logger.info('moving to another API server', { reason, server: `${host}:${port}` });
   }

@@ -217,21 +217,26 @@ export interface FakePlatform extends Platform {
 export function createFakePlatform(
   options: { clock?: FakeClock; http?: FakeHttp; seed?: number } = {},
 ): FakePlatform {
+  const { clock = new FakeClock(), http = new FakeHttp() } = options;
+  /** A stream only shows whether the host of a port responds. */
+  const connect = async ({ port }, _events, { timeoutMillis }) => {
+    if (!http.silent.has(port)) return { destroy() {} };
+    await clock.sleep(timeoutMillis);
+    throw new NetworkError('ETIMEDOUT', `no response on port ${port}`);
+  };
   return {
     hostname: 'test-host',
-    clock: options.clock ?? new FakeClock(),
+    clock,
     random: new FakeRandom(options.seed),
     logger: new FakeLogger(),
     containment: noContainment,
     faults: noFaultPoints,
     network: {
-      http: options.http ?? new FakeHttp(),
+      http,
       get links(): never {
         throw new Error('no links in this test');
       },
-      get streams(): never {
-        throw new Error('no streams in this test');
-      },
+      streams: { connect },
     },
     get disk(): never {
       throw new Error('no disk in this test');

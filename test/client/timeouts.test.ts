@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
@@ -7,7 +7,7 @@ import { configMaps, leases } from '../../src/client/resources.ts';
 import { createInformer } from '../../src/client/shared-informer.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 import { NodeLease } from '../../src/kubelet/node/lease.ts';
-import { FakeApiServer } from './fake-api-server.ts';
+import { FakeApiServer, failure } from './fake-api-server.ts';
 import { createFakePlatform } from './fake-platform.ts';
 
 const settings = {
@@ -116,6 +116,79 @@ describe('a slow API server', () => {
       stop.abort();
     },
   );
+});
+
+describe('API servers that are all slow', () => {
+  /** Runs a node's Lease and an informer for five minutes, in which every response takes `millis`. */
+  async function overload(millis) {
+    const load = { millis: 0, hungPort: 0 };
+    const world = setup([1, 2, 3], (_request, port) => (port === load.hungPort ? 600_000 : load.millis));
+    const { platform, clock, client, http, server } = world;
+    const metadata = { namespace: 'kube-node-lease', name: 'a' };
+    await client.resource(leases).create({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata });
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    void new NodeLease(platform, { client, nodeName: 'a', timing: timingOf.default.kubelet }).run(
+      stop.signal,
+    );
+    void createInformer(client, platform, configMaps).run(stop.signal);
+    await clock.advance(1000);
+    load.millis = millis;
+    let [renewedAtMillis, gapMillis, revision] = [clock.monotonicMillis(), 0, server.revision];
+    for (let second = 0; second < 300; second++) {
+      await clock.advance(1000);
+      gapMillis = Math.max(gapMillis, clock.monotonicMillis() - renewedAtMillis);
+      if (server.revision !== revision)
+        [renewedAtMillis, revision] = [clock.monotonicMillis(), server.revision];
+    }
+    return { ...world, load, gapMillis, port: Number(http.requests.at(-1).split(' ')[0]) };
+  }
+
+  it.each([2500, 5000, 9000])('keep a client and renew its Lease if they take %i ms', async (millis) => {
+    const { http, gapMillis } = await overload(millis);
+    expect(http.requests.filter((request) => request.includes('watch=true')).length).toBeLessThan(10);
+    expect(gapMillis).toBeLessThan(timingOf.default.controllers.nodeMonitorGraceMillis);
+  });
+
+  it('do not delay the failover from one whose host dies', async () => {
+    const { clock, client, http, load, port } = await overload(5000);
+    load.millis = 0;
+    await clock.advance(10_000);
+    http.silent.add(port);
+    const reading = track(client.resource(configMaps).list());
+    await clock.advance(3000);
+    expect(reading.outcome).toBe('resolved');
+  });
+
+  it('get the usual timeouts again a minute after their recovery', async () => {
+    const { clock, client, load, port } = await overload(5000);
+    load.millis = 0;
+    await clock.advance(70_000);
+    load.hungPort = port;
+    const reading = track(client.resource(configMaps).list());
+    await clock.advance(3000);
+    expect(reading.outcome).toBe('resolved');
+  });
+});
+
+it('reaches the last server of a list that has new objects at each call', async () => {
+  const { platform } = setup([3]);
+  const servers = () => [1, 2, 3].map((port) => ({ host: 'server', port }));
+  const client = createApiClient(platform, { servers, tls: 'none', userAgent: 'test' });
+  expect((await client.resource(configMaps).list()).items).toEqual([]);
+});
+
+it.each([
+  ['fails', async () => failure(503, 'ServiceUnavailable', 'error trying to reach service')],
+  ['hangs', () => new Promise(() => {})],
+])('keeps the server if a kubelet behind its proxy %s', async (_name, respond) => {
+  const { clock, client, http, server } = setup([1, 2]);
+  http.handlers.set(1, (request) => (request.path.includes('/proxy/') ? respond() : server.handle(request)));
+  const reading = track(client.read('/api/v1/nodes/a/proxy/localvolumes'));
+  await clock.advance(60_000);
+  await client.resource(configMaps).list();
+  expect(reading.outcome).not.toBe('pending');
+  expect(http.requests.filter((request) => request.startsWith('2 '))).toEqual([]);
 });
 
 describe('an API server whose host has lost power', () => {
