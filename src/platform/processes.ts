@@ -90,8 +90,8 @@ export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' 
 }
 
 /**
- * A program that outlives this process. Its output stays on disk until it is read, so a reader's crash loses
- * nothing.
+ * A program that outlives this process. Its latest output stays on disk until it is discarded. When that space is
+ * used up, the oldest output is dropped, so that the program does not depend on a reader.
  */
 export interface DetachedProcess {
   readonly pid: number;
@@ -103,8 +103,10 @@ export interface DetachedProcess {
   readonly exited: Promise<DetachedExit | undefined>;
   /** Reads the output after `position`. */
   read(stream: OutputStream, position: OutputPosition): Promise<OutputChunk>;
-  /** Deletes the segments before `position`. A program whose output is never discarded eventually blocks. */
+  /** Deletes the segments before `position`. */
   discard(stream: OutputStream, position: OutputPosition): Promise<void>;
+  /** Makes the program wait up to a few seconds for `discard` before its output is dropped. Each call renews that. */
+  hold(): void;
   /** Sets the single listener for new output. One call may cover several writes. */
   onOutput(changed: () => void): void;
   /**
@@ -136,6 +138,8 @@ export interface OutputChunk {
   readonly next: OutputPosition;
   /** Whether more output is available now. If not, `onOutput` signals when there is. */
   readonly hasMore: boolean;
+  /** Whether output before `next` was dropped. Such a chunk has no bytes, and `next` is in a later segment. */
+  readonly followsGap?: boolean;
 }
 
 export interface DetachedExit extends Pick<ExitStatus, 'exitCode'> {

@@ -3,9 +3,11 @@ import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { OsProcesses } from '../../src/platform/os/process/os-processes.ts';
+import { finishLog, printLines, rangesOf, resumeLog, scriptIn } from '../kubelet/runtime/logged-output.ts';
+import { osWorld } from '../kubelet/worlds.ts';
 import { requires } from '../requirements.ts';
 
 it('records the exit code of a program that has filled the disk', requires('namespaces'), async () => {
@@ -24,4 +26,16 @@ it('records the exit code of a program that has filled the disk', requires('name
     execFileSync('umount', ['-l', mountPoint]);
     await rmdir(mountPoint);
   }
+});
+
+it('drops the output that a full disk rejects, and continues after it', requires('namespaces'), async () => {
+  const { platform, directory, close } = await osWorld();
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'test', directory]);
+  onTestFinished(() => (execFileSync('umount', ['-l', directory]), close()));
+  const fill = `cat /dev/zero >full 2>/dev/null; ${printLines(2, 20_000)}; sleep 1; rm full; sleep 1`;
+  const program = await platform.processes.launch(scriptIn(directory, `echo 1; sleep 1; ${fill}; echo end`));
+  await program.exited;
+  const log = await resumeLog(platform, directory, program);
+  const { stdout } = await finishLog(platform, directory, program, log);
+  expect(rangesOf(stdout)).toEqual(['1-1', expect.stringContaining('output was dropped here'), 'end']);
 });

@@ -95,6 +95,9 @@ export class SimulatedKeptProcess implements DetachedProcess {
     });
   }
 
+  /** Simulated output is never dropped. */
+  hold(): void {}
+
   onOutput(changed: () => void): void {
     this.#changed = changed;
     if (this.#hasUnreportedOutput) changed();

@@ -1,6 +1,6 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Containment } from '../../platform/containment.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
@@ -85,13 +85,16 @@ const streams = ['stdout', 'stderr'] as const;
 const startPosition: OutputPosition = { segment: 0, offset: 0 };
 /** The delay before retrying a failed disk write. */
 const retryMillis = 1000;
+/** The interval at which the process is made to wait for a slow attached client. */
+const holdEveryMillis = 1000;
+const gapNotice = 'drydock: output was dropped here, because the agent was down or the disk was full';
 
 /**
  * Copies a container's output from the shim's spool into the log file, in the CRI log format.
  *
  * Invariants:
  * - L1: Each byte of output appears in the log exactly once, whenever this process is killed, because the log
- *   itself shows how much has been copied.
+ *   itself shows how much has been copied. Where the shim has dropped output, the log has `gapNotice` instead.
  * - L2: Spooled output is discarded only after a later position has been persisted.
  *
  * Log lines are not synced. A power loss also kills the container, and may lose its last lines.
@@ -238,9 +241,10 @@ export class ContainerLog {
   /** Copies one chunk and reports whether more output is available. */
   async #copyChunk(stream: OutputStream): Promise<boolean> {
     const { program } = this.#options;
-    if (this.tap.mustWait) await this.tap.whenReady();
+    if (this.tap.mustWait) await this.#waitForClients();
+    program.hold();
     const position = this.#positions[stream];
-    const { bytes, next, hasMore } = await program.read(stream, position);
+    const { bytes, next, hasMore, followsGap } = await program.read(stream, position);
     const splitter = this.#splitters[stream];
     const pieces = splitter.push(bytes);
     const isNextSegment = next.segment > position.segment;
@@ -248,6 +252,11 @@ export class ContainerLog {
       // Split lines at segment boundaries, so that a position always lies within one segment.
       const rest = splitter.finish();
       if (rest !== undefined) pieces.push({ content: rest, partial: true });
+    }
+    if (followsGap === true) {
+      // After a crash, the notice counts as output of the segment before the gap, which has no more output.
+      pieces.push({ content: encodeUtf8(gapNotice), partial: false });
+      this.tap.write('stderr', encodeUtf8(`${gapNotice}\n`));
     }
     await this.#write(stream, pieces);
     this.tap.write(stream, bytes);
@@ -260,6 +269,19 @@ export class ContainerLog {
     }
     if (this.#isFull) await this.#retryOnDiskError(() => this.#rotate());
     return hasMore;
+  }
+
+  /** Waits until every attached client can take more output, so that none of it is dropped. */
+  async #waitForClients(): Promise<void> {
+    const { clock, program } = this.#options;
+    let timer: Timer | undefined;
+    const hold = (): void => {
+      program.hold();
+      timer = clock.setTimer(holdEveryMillis, hold);
+    };
+    hold();
+    await this.tap.whenReady();
+    timer?.cancel();
   }
 
   async #write(stream: OutputStream, pieces: readonly LogPiece[]): Promise<void> {
@@ -306,7 +328,6 @@ export class ContainerLog {
           cause: error.message,
           lifetimeMillis: 3 * retryMillis,
         });
-        // The process eventually blocks on its output instead of losing log lines.
         logger.warn('failed to write container log, retrying', { ...problem, retryMillis });
         await clock.sleep(retryMillis);
       }

@@ -1,9 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
-import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { ContainerLog, defaultLogBounds } from '../../../src/kubelet/runtime/container-log.ts';
-import { LogCursor } from '../../../src/kubelet/runtime/log-cursor.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { ProgramProcess } from '../../../sim/engine/core/programs.ts';
@@ -11,6 +10,7 @@ import { World } from '../../../sim/engine/world.ts';
 import { engine } from '../../sim/engine/engine.ts';
 import { osWorld } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';
+import { readStreams, type Streams } from './logged-output.ts';
 
 const expectedStdout = Array.from({ length: 400 }, (_, i) => `${i} ${'~'.repeat((i * 37) % 700)}\n`).join('');
 
@@ -103,6 +103,7 @@ describe('a container log', () => {
     let notify = () => {};
     const program = {
       onOutput: (changed) => (notify = changed),
+      hold() {},
       read: vi.fn(async (stream, next) => ({ bytes: encodeUtf8(stream), next, hasMore: false })),
     };
     const { platform, directory } = world;
@@ -120,19 +121,3 @@ describe('a container log', () => {
     await world.close();
   });
 });
-
-interface Streams {
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-async function readStreams({ disk, clock }: Platform, directory: string): Promise<Streams> {
-  const cursor = await LogCursor.open({ disk, clock, directory, name: '0.log', writer: undefined });
-  const text = { stdout: '', stderr: '' };
-  for (let entries = await cursor.next(); entries !== undefined; entries = await cursor.next()) {
-    for (const { stream, content, partial } of entries) {
-      text[stream] += `${decodeUtf8(content)}${partial ? '' : '\n'}`;
-    }
-  }
-  return text;
-}

@@ -1,6 +1,6 @@
-import { watch } from 'node:fs';
+import { watch, writeFileSync } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
-import { open, readFile, stat, unlink } from 'node:fs/promises';
+import { lstat, open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -28,6 +28,8 @@ const pollMillis = 5000;
 /** The poll interval if the directory cannot be watched, for example because there are too many watches. */
 const pollWithoutWatchMillis = 100;
 const chunkBytes = 64 * 1024;
+/** The shortest interval between two writes of the file `hold`. */
+const holdEveryMillis = 500;
 
 /** Reports changes in a directory, and also fires periodically as a fallback. */
 export class DirectoryWatch {
@@ -66,6 +68,7 @@ export class OsDetachedProcess implements DetachedProcess {
   #isChecking = false;
   #needsCheck = false;
   #ended = false;
+  #heldAtMillis = -Infinity;
   #changed: () => void = () => {};
 
   constructor(directory: string, process: { readonly pid: number; readonly startId: string }) {
@@ -86,14 +89,24 @@ export class OsDetachedProcess implements DetachedProcess {
   }
 
   async discard(stream: OutputStream, position: OutputPosition): Promise<void> {
-    for (let segment = position.segment - 1; segment >= 0; segment--) {
-      const path = join(this.#directory, `${stream}.${segment}`);
-      try {
-        await unlink(path);
-      } catch (error) {
-        if (systemCode(error) === 'ENOENT') return;
-        throw diskError(error, 'remove', path);
-      }
+    try {
+      for (const { segment } of await listSegments(this.#directory, stream))
+        if (segment < position.segment)
+          await rm(join(this.#directory, `${stream}.${segment}`), { force: true });
+    } catch (error) {
+      if (systemCode(error) !== 'ENOENT') throw diskError(error, 'remove', join(this.#directory, stream));
+    }
+  }
+
+  hold(): void {
+    const now = Math.floor(performance.now());
+    if (now - this.#heldAtMillis < holdEveryMillis) return;
+    this.#heldAtMillis = now;
+    try {
+      // The file is overwritten in place, so that the shim never finds it empty.
+      writeFileSync(join(this.#directory, 'hold'), `${process.pid} ${now}\n`, { flag: 'r+' });
+    } catch {
+      // The shim then drops output instead of waiting, which `read` reports.
     }
   }
 
@@ -145,11 +158,11 @@ export class OsDetachedProcess implements DetachedProcess {
   async #checkOutputComplete(): Promise<void> {
     if (!this.#ended) return;
     try {
-      await Promise.all([
-        stat(join(this.#directory, 'stdout.end')),
-        stat(join(this.#directory, 'stderr.end')),
-      ]);
-      this.#complete.resolve();
+      const ends = await Promise.all(
+        ['stdout.end', 'stderr.end'].map((end) => lstat(join(this.#directory, end))),
+      );
+      // The marker is a link until the stream of a shim that was taken over has ended.
+      if (ends.every((end) => end.isFile())) this.#complete.resolve();
     } catch {
       // The output is not complete yet.
     }
@@ -171,7 +184,7 @@ async function readExit(directory: string): Promise<DetachedExit | undefined> {
 /** Reads the segments of one output stream in order. */
 class Segments {
   readonly #stream: OutputStream;
-  #open: { readonly segment: number; readonly file: FileHandle; isWhole: boolean } | undefined;
+  #open: { readonly segment: number; readonly file: FileHandle; after?: OutputChunk | undefined } | undefined;
   #isReading = false;
   #isReleased = false;
 
@@ -197,27 +210,33 @@ class Segments {
 
   async #read(directory: string, position: OutputPosition): Promise<OutputChunk> {
     const { segment, offset } = position;
-    const pathOf = (number: number): string => join(directory, `${this.#stream}.${number}`);
+    const path = join(directory, `${this.#stream}.${segment}`);
     try {
       if (this.#open?.segment !== segment) {
         await this.#close();
-        this.#open = { segment, file: await open(pathOf(segment), 'r'), isWhole: false };
-        closeWithOwner(this.#open, this.#open.file);
+        const segments = await listSegments(directory, this.#stream);
+        if (!segments.some((each) => each.segment === segment)) {
+          const after = chunkAfter(segment, segments);
+          return after
+            ? { ...after, followsGap: true }
+            : { bytes: emptyBytes, next: position, hasMore: false };
+        }
+        const file = await open(path, 'r');
+        this.#open = { segment, file };
+        closeWithOwner(this.#open, file);
       }
       const current = this.#open!;
       const buffer = new Uint8Array(chunkBytes);
       const { bytesRead } = await current.file.read(buffer, 0, chunkBytes, offset);
-      const bytes = buffer.subarray(0, bytesRead);
-      if (bytesRead === 0 && current.isWhole) {
-        return { bytes, next: { segment: segment + 1, offset: 0 }, hasMore: true };
-      }
-      // A segment is final once the next one has data, so the following read reaches its end.
-      current.isWhole ||= bytesRead < chunkBytes && (await sizeOf(pathOf(segment + 1))) > 0;
-      const hasMore = bytesRead === chunkBytes || current.isWhole;
-      return { bytes, next: { segment, offset: offset + bytesRead }, hasMore };
+      if (bytesRead === 0 && current.after !== undefined) return current.after;
+      // A segment is final once a later one exists, so the following read reaches its end.
+      if (bytesRead < chunkBytes)
+        current.after ??= chunkAfter(segment, await listSegments(directory, this.#stream));
+      const hasMore = bytesRead === chunkBytes || current.after !== undefined;
+      return { bytes: buffer.subarray(0, bytesRead), next: { segment, offset: offset + bytesRead }, hasMore };
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return { bytes: emptyBytes, next: position, hasMore: false };
-      throw diskError(error, 'read', pathOf(segment));
+      throw diskError(error, 'read', path);
     }
   }
 
@@ -228,11 +247,27 @@ class Segments {
   }
 }
 
-/** Returns the file's size, or 0 if it does not exist. */
-async function sizeOf(path: string): Promise<number> {
-  try {
-    return (await stat(path)).size;
-  } catch {
-    return 0;
-  }
+interface Segment {
+  readonly segment: number;
+  /** A segment that is not a file has no output (see `takeOverScript`). */
+  readonly isFile: boolean;
+}
+
+/** Returns the chunk that leads to the first segment after `current`, if there is one yet. */
+function chunkAfter(current: number, segments: readonly Segment[]): OutputChunk | undefined {
+  const later = segments.filter(({ segment }) => segment > current);
+  const index = later.findIndex(({ isFile }) => isFile);
+  if (index < 0) return undefined;
+  const { segment } = later[index]!;
+  const followsGap = segment > current + 1 + index;
+  return { bytes: emptyBytes, next: { segment, offset: 0 }, hasMore: true, followsGap };
+}
+
+/** Returns a stream's segments in order. */
+async function listSegments(directory: string, stream: OutputStream): Promise<readonly Segment[]> {
+  return (await readdir(directory, { withFileTypes: true }))
+    .filter(({ name }) => name.startsWith(`${stream}.`))
+    .map((entry) => ({ segment: Number(entry.name.slice(stream.length + 1)), isFile: entry.isFile() }))
+    .filter(({ segment }) => Number.isInteger(segment))
+    .toSorted((a, b) => a.segment - b.segment);
 }

@@ -1,12 +1,14 @@
 import { spawn } from 'node:child_process';
-import { accessSync, constants, readFileSync, statSync } from 'node:fs';
+import { once } from 'node:events';
+import { accessSync, constants, existsSync, readFileSync, statSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 
 import { ProcessError } from '../../errors.ts';
 import type { DetachedProcess, LaunchSpec } from '../../processes.ts';
 import { DirectoryWatch, OsDetachedProcess } from './detached-process.ts';
-import { shimScript, stageScript } from './shim.ts';
+import { isProcessAlive } from './process-stat.ts';
+import { shimScript, stageScript, takeOverScript } from './shim.ts';
 import { diskError, trySpawn, systemCode } from '../system-errors.ts';
 
 /** The shim's PATH if this process has none. */
@@ -77,6 +79,8 @@ export async function findLaunched(directory: string): Promise<DetachedProcess |
   if (report === undefined) return undefined;
   // PIDs and start times are meaningful only within one boot.
   const isOfThisBoot = report.bootId === (currentBootId() ?? '');
+  if (isOfThisBoot && isProcessAlive(report.pid, report.startId) && !existsSync(join(directory, 'hold')))
+    await once(spawnScript(directory, takeOverScript), 'exit');
   return new OsDetachedProcess(
     directory,
     isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' },
@@ -87,21 +91,23 @@ function startShim(spec: LaunchSpec, prepares: boolean) {
   const { directory, command, environment, workingDirectory, hasInput = false } = spec;
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const place = [workingDirectory, String(variables.length), String(prepares)];
-  const shim = spawn('sh', ['-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim', ...place, ...command], {
-    cwd: directory,
-    env: {
-      PATH: process.env['PATH'] ?? defaultPath,
-      DRYDOCK_SHIM: shimScript,
-      DRYDOCK_STAGE: stageScript,
-      ...(hasInput && { DRYDOCK_INPUT: 'yes' }),
-      ...Object.fromEntries(variables.map((variable, i) => [`DRYDOCK_${i}`, variable])),
-    },
-    detached: true,
-    stdio: 'ignore',
+  const shim = spawnScript(directory, shimScript, [...place, ...command], {
+    DRYDOCK_STAGE: stageScript,
+    ...(hasInput && { DRYDOCK_INPUT: 'yes' }),
+    ...Object.fromEntries(variables.map((variable, i) => [`DRYDOCK_${i}`, variable])),
   });
   // Do not wait for the shim, which may outlive this process.
   shim.unref();
   return shim;
+}
+
+function spawnScript(directory: string, script: string, args: readonly string[] = [], variables = {}) {
+  return spawn('sh', ['-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim', ...args], {
+    cwd: directory,
+    env: { PATH: process.env['PATH'] ?? defaultPath, DRYDOCK_SHIM: script, ...variables },
+    detached: true,
+    stdio: 'ignore',
+  });
 }
 
 /**

@@ -1,10 +1,82 @@
+/** A segment ends once it has this size. It has at most twice as much, because one `dd` copies up to 4 MiB. */
+const segmentBytes = 4 * 1024 * 1024;
+const segmentsMax = 8;
+/** How long a shim waits for a reader after each change of `hold`. */
+const holdSeconds = 5;
+
+/**
+ * Defines `keep STREAM SEGMENT`, which copies its input to that stream's segments. `dd` writes each read at once,
+ * which `head` does not, but its `count` is in reads, so `wc` measures the segment. After a failed write, `keep`
+ * drains the input for a moment, and skips a number.
+ */
+const keepScript = `
+advance() {
+  segment=$((segment + 1)) size=0
+  oldest=$1.$((segment - ${segmentsMax}))
+  while [ -e "$oldest" ] && read -r reader request <hold && kill -0 "$reader" 2>/dev/null; do
+    [ "$request" = "$granted" ] || granted=$request waits=${holdSeconds * 10}
+    [ $((waits -= 1)) -ge 0 ] || break
+    sleep 0.1
+  done
+  ! [ -e "$oldest" ] || rm -f "$oldest"
+}
+keep() {
+  segment=$2 size=0 waits=0 granted= failed=
+  while :; do
+    before=$size
+    if dd bs=16k count=256 2>/dev/null >>"$1.$segment" && size=$(wc -c 2>/dev/null <"$1.$segment"); then
+      [ "$size" != "$before" ] || break
+      [ "$size" -lt ${segmentBytes} ] || advance "$1"
+    else
+      if [ "$failed" != "$segment" ] || [ -s "$1.$segment" ]; then
+        advance "$1"
+        advance "$1"
+        failed=$segment
+      fi
+      timeout 0.1 cat >/dev/null && break
+      [ -e report ] || break
+    fi
+  done
+  ! [ -L "$1.end" ] || rm "$1.end"
+  : >"$1.end"
+}`;
+
+/**
+ * Takes the output over from a running shim of 0.7.0 or earlier, which has no `hold`, and blocks its program when
+ * the reader is down. That shim stops copying after a segment that stays empty, and then creates `STREAM.end`. So
+ * both its next segment and that file become links to a FIFO, whose output goes to `keep`, followed by the stream
+ * itself. No byte is lost or reordered. The script exits once the links exist.
+ */
+export const takeOverScript = `
+exec 2>>shim.log
+${keepScript}
+take() {
+  mkfifo -m 600 "$1.old" && ln -s "$1.old" "$1.end" || return
+  exec 3<>"$1" 4<"$1" 3>&-
+  segment=0
+  for file in "$1".[0-9]*; do
+    ! [ -e "$file" ] || [ "\${file#*.}" -lt "$segment" ] || segment=$((\${file#*.} + 1))
+  done
+  until ln -s "$1.old" "$1.$segment"; do
+    [ -e "$1.$segment" ] || return
+    segment=$((segment + 1))
+  done
+  (exec <"$1.old"; { cat; exec cat <&4; } | keep "$1" $((segment + 1))) &
+}
+(take stdout)
+(take stderr)
+echo >hold
+`;
+
 /**
  * The shim is a short `sh` script that supervises a launched program, so that the program survives restarts
  * of this process. It costs about 1 MB per program. All its state is in the program's directory:
  *
  * - `report`: the PID, boot id and /proc/PID/stat on one line. Creating it claims the right to start the
  *   program.
- * - `stdout.N`, `stderr.N`: the output, in segments. The reader removes the segments that it has consumed.
+ * - `stdout.N`, `stderr.N`: the output, in segments. The reader removes the segments that it has consumed. A
+ *   missing number after the reader's position means that output was dropped.
+ * - `hold`: the reader's PID and a number, which it changes to make the shim wait.
  * - `exit`: the shell-style exit code. It is complete once it ends with a newline.
  * - `exit.draft`: reserves a disk block for `exit`, because the program may fill the disk.
  * - `stdout.end`, `stderr.end`: created when the stream has ended.
@@ -15,8 +87,10 @@
  * - S1: output is written to disk before it is read, so the reader may crash at any time.
  * - S2: the creator of `report` decides whether the program runs. If the shim creates it, the program runs.
  *   If a restarted drydock process creates it while looking for the program, the program never runs.
- * - S3: a program whose output is not read blocks once 8 segments are full. It never fills the disk and loses
- *   no output, except up to 16 KiB every 0.1 s while the disk is full for other reasons.
+ * - S3: a stream has at most `segmentsMax` segments. Beyond that, the shim deletes the oldest. It also drops the
+ *   output that a full disk rejects.
+ * - S4: the program waits for its output only while the reader is alive and has changed `hold` within the last
+ *   `holdSeconds` of waiting.
  *
  * Output goes through a pipe, not directly to a file, because a program that reopens /dev/stdout would
  * truncate the file.
@@ -24,30 +98,18 @@
 export const shimScript = `
 exec 2>shim.log
 trap : HUP INT TERM
-keep() {
-  segment=0
-  while :; do
-    while [ -e "$1.$((segment - 8))" ]; do sleep 0.1; done
-    if ! dd bs=16k count=1024 of="$1.$segment" 2>/dev/null; then
-      [ -e report ] || break
-      sleep 0.1
-    elif ! [ -s "$1.$segment" ]; then
-      break
-    fi
-    segment=$((segment + 1))
-  done
-  : >"$1.end"
-}
+${keepScript}
 mkfifo -m 600 stdout stderr || exit
 echo >exit.draft
+echo >hold
 input=/dev/null holder=
 if [ -n "$DRYDOCK_INPUT" ]; then
   mkfifo -m 600 stdin stdin.end || exit
   (exec 4>stdin; read -r _ <stdin.end) &
   holder=$! input=stdin
 fi
-keep stdout <stdout &
-keep stderr <stderr &
+keep stdout 0 <stdout &
+keep stderr 0 <stderr &
 (exec setsid sh -c 'eval "$DRYDOCK_STAGE"' "$0" "$@" <"$input" >stdout 2>stderr)
 code=$?
 [ -z "$holder" ] || kill "$holder"
