@@ -16,6 +16,7 @@ import { defaultRestartBackoff } from './container/restart-backoff.ts';
 import type { BackoffLimits } from './container/restart-backoff.ts';
 import type { CredentialProviders } from './credentials/providers.ts';
 import type { DeviceContext } from './devices/context.ts';
+import type { FindPortUser } from './pod/admission.ts';
 import type { CgroupDriver } from './runtime/isolation/cgroups.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import type { StaticPodSource } from './pod/static-pods.ts';
@@ -133,6 +134,8 @@ export interface KubeletOptions {
   readonly defaultLimits?: { readonly pids: boolean; readonly memory: boolean };
   /** The sysctls that pods may set besides the safe ones, as results of `parseSysctlPattern`. */
   readonly allowedUnsafeSysctls?: readonly string[] | undefined;
+  /** If unset, a pod may have any host port. */
+  readonly findPortUser?: FindPortUser;
   /** The node-pressure eviction policy. If unset, pods are never evicted. */
   readonly eviction?: EvictionPolicy;
   /** Whether disk pressure stops the pods that cause it (eviction/disk-guard.ts), instead of those that Kubernetes would. */

@@ -239,6 +239,7 @@ export class Kubelet {
       features,
       userNamespaces: new UserNamespaces(runtime, features, this.#platform.metrics),
       allowedUnsafeSysctls: this.#options.allowedUnsafeSysctls,
+      findPortUser: this.#options.findPortUser,
       hostIP: this.#options.advertise.host,
       clusterDns: this.#options.clusterDns,
       dnsHealth: this.#options.dnsHealth,

@@ -90,14 +90,12 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await hosts?.close();
   }, timeout);
 
-  it('is upgraded without a restart of a container, once its settings and workloads suit the release', async () => {
+  it('is upgraded without a restart of a container, once its settings suit the release', async () => {
     const listContainers = () =>
       Promise.all(servers.map((host) => succeed(host, "pgrep -xf 'sleep 7777' || :")));
     const before = await listContainers();
     expect(before.join('\n').match(/\d+/g)).toHaveLength(3);
     await succeed(h1, 'kubectl label namespace default pod-security.kubernetes.io/enforce-');
-    const refusal = await expectRefusal(h1, 'sh install.sh', 'in default: deployments/clock');
-    await succeed(h1, /kubectl label .*/.exec(refusal)[0]);
 
     await succeed(h1, 'mkdir -p /etc/drydock; echo "tls-sam: api.test" >/etc/drydock/config.yaml');
     const { code, stderr } = await run(h1, 'sh install.sh --force');
@@ -105,9 +103,12 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
     await succeed(h1, 'rm /etc/drydock/config.yaml; drydock --version; systemctl is-active drydock-server');
 
     for (const host of servers) {
-      await succeed(host, 'sh install.sh');
+      expect(await succeed(host, 'sh install.sh')).toContain('  default: deployments/clock\n');
       await writer.progress(10, polling.timeout);
     }
+    await succeed(h1, 'kubectl run trial --image host --dry-run=server; kubectl create namespace tenant');
+    const { stderr: rejection } = await run(h1, 'kubectl -n tenant run trial --image host');
+    expect(rejection).toContain('namespace tenant pod-security.kubernetes.io/enforce=privileged');
     for (const host of servers) await eventually(host, 'kubectl exec deployment/clock -- true');
     expect(await listContainers()).toEqual(before);
   });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { privilegedLabels } from '../../../src/api/pods/host-image.ts';
+import { privilegedLabels } from '../../../src/api/pod-security/policy.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import { createApiClient } from '../../../src/client/http-api-client.ts';

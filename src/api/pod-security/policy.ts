@@ -23,6 +23,8 @@ export type Policy = Readonly<Record<Mode, Standard>>;
 
 const modes: readonly Mode[] = ['enforce', 'audit', 'warn'];
 const prefix = 'pod-security.kubernetes.io/';
+export const enforceLabel = `${prefix}enforce`;
+export const privilegedLabels = { [enforceLabel]: 'privileged' };
 
 /** Returns the violations of a standard by a pod. */
 export function violationsOf({ level, version }: Standard, pod: CheckedPod): readonly Violation[] {

@@ -68,3 +68,8 @@ export function settersText(isPod: boolean, containers: readonly JsonMap[]): str
 export function sortedSet(texts: Iterable<string>): readonly string[] {
   return [...new Set(texts)].toSorted();
 }
+
+/** Returns the parts of a pod, or of a pod template, that the checks read. */
+export function podToCheck(pod: JsonMap): CheckedPod {
+  return { annotations: mapOf(mapOf(pod['metadata'])['annotations']), spec: mapOf(pod['spec']) };
+}

@@ -1,4 +1,4 @@
-import { mapOf } from '../formats/json.ts';
+import { mapOf, type JsonMap } from '../formats/json.ts';
 import type { Resource } from '../meta/resource.ts';
 
 /** The path of the pod template in each kind that has one. */
@@ -21,7 +21,7 @@ export function templatePath({
   return templatePaths[group === '' ? resource : `${resource}.${group}`];
 }
 
-/** Returns the spec of a pod, or that of the pod template in an object of another resource. */
-export function podSpecOf(resource: Pick<Resource, 'group' | 'resource'>, object: unknown): unknown {
-  return [...(templatePath(resource) ?? []), 'spec'].reduce((holder, name) => mapOf(holder)[name], object);
+/** Returns the pod template in an object of a resource that has one, and otherwise the object itself. */
+export function podOrTemplateOf(resource: Pick<Resource, 'group' | 'resource'>, object: unknown): JsonMap {
+  return (templatePath(resource) ?? []).reduce((holder, name) => mapOf(holder[name]), mapOf(object));
 }

@@ -11,6 +11,7 @@ export interface AdmissionOptions extends AdmissionConfiguration {
   readonly enable?: readonly string[];
   readonly disable?: readonly string[];
   readonly toleratedSeconds?: AdmissionContext['toleratedSeconds'];
+  readonly enforcesBaseline?: AdmissionContext['enforcesBaseline'];
 }
 
 /** What the simulator sees of a rejected creation. Clients get the same facts only as a message. */

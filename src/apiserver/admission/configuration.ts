@@ -3,7 +3,6 @@ import type { PodSecurityOptions } from './pod-security-options.ts';
 
 /** The content of an AdmissionConfiguration file. Servers store it as JSON. */
 export interface AdmissionConfiguration {
-  /** If unset, namespaces without Pod Security labels are unrestricted. */
   readonly podSecurity?: PodSecurityOptions;
   readonly limitedResources?: readonly LimitedResource[];
 }

@@ -36,6 +36,8 @@ export interface AdmissionContext extends AdmissionConfiguration {
   readonly registries: RegistryLookup;
   readonly objects: CachedObjects;
   readonly authorization: Authorization;
+  /** Whether Pod Security has the default and the messages of a real cluster. Defaults to false, as in Kubernetes. */
+  readonly enforcesBaseline?: boolean | undefined;
   /** The default tolerations of pods for not-ready and unreachable nodes. Both default to 300 seconds. */
   readonly toleratedSeconds?: { readonly notReady: number; readonly unreachable: number } | undefined;
 }

@@ -6,7 +6,6 @@ import { defaultTolerationSeconds } from './default-toleration-seconds.ts';
 import { mutatingAdmissionPolicy } from './dynamic/mutating-admission-policy.ts';
 import { validatingAdmissionPolicy } from './dynamic/validating-admission-policy.ts';
 import { mutatingAdmissionWebhook, validatingAdmissionWebhook } from './dynamic/webhooks.ts';
-import { restrictHostImage } from './host-image.ts';
 import { limitRanger } from './limit-ranger.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeRestriction } from './node-restriction.ts';
@@ -35,8 +34,6 @@ export const admissionPlugins: readonly {
   { name: 'NodeRestriction', isDefault: false, create: nodeRestriction },
   { name: 'TaintNodesByCondition', isDefault: true, create: taintNodesByCondition },
   { name: 'PodSecurity', isDefault: true, create: podSecurity },
-  // Not a default, because the name `host` has no special meaning for Kubernetes' own kubelets.
-  { name: 'HostImage', isDefault: false, create: restrictHostImage },
   { name: 'Priority', isDefault: true, create: priority },
   { name: 'DefaultTolerationSeconds', isDefault: true, create: defaultTolerationSeconds },
   { name: 'DefaultStorageClass', isDefault: true, create: defaultStorageClass },

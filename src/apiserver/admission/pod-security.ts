@@ -2,6 +2,7 @@ import { invalid } from '../../api/meta/errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import {
+  enforceLabel,
   requestedPolicyText,
   isStricter,
   privilegedPolicy,
@@ -11,16 +12,16 @@ import {
   violationsOf,
   violationsText,
 } from '../../api/pod-security/policy.ts';
-import type { Standard } from '../../api/pod-security/policy.ts';
-import type { CheckedPod } from '../../api/pod-security/violations.ts';
-import { templatePath } from '../../api/pods/template-path.ts';
+import type { Policy, Standard } from '../../api/pod-security/policy.ts';
+import { podToCheck, type CheckedPod } from '../../api/pod-security/violations.ts';
+import { podOrTemplateOf, templatePath } from '../../api/pods/template-path.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import { namespaces } from './cached-objects.ts';
 import { isAbout, forbiddenRequest } from './requests.ts';
-import type { PodSecurityOptions } from './pod-security-options.ts';
+import { defaultsToBaseline, type PodSecurityOptions } from './pod-security-options.ts';
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
@@ -45,7 +46,11 @@ const byDefault: PodSecurityOptions = {
 };
 
 /** Enforces, audits or warns about the Pod Security Standard that the namespace's labels select. */
-export function podSecurity({ objects, podSecurity: options }: AdmissionContext): AdmissionPlugin {
+export function podSecurity({
+  objects,
+  podSecurity: options,
+  enforcesBaseline = false,
+}: AdmissionContext): AdmissionPlugin {
   const { defaults, exemptions } = options ?? byDefault;
   const isExemptPod = (pod: CheckedPod): boolean =>
     exemptions.runtimeClasses.includes(textOf(pod.spec['runtimeClassName']));
@@ -61,29 +66,33 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
       if (exemptions.namespaces.includes(request.namespace ?? '')) return;
       if (exemptions.usernames.includes(request.user.name)) return;
       const namespace = await objects.find(namespaces, undefined, request.namespace ?? '');
-      const { enforce, audit, warn } = policyOf(labelsOf(namespace), defaults);
-      const place = templatePath(request.resource);
-      const isPod = place === undefined;
+      const unlabelled = { metadata: { name: request.namespace } } as ApiObject;
+      const { enforce, audit, warn } = policyIn(namespace ?? unlabelled);
+      const isPod = templatePath(request.resource) === undefined;
       const isWatched = warn.level !== 'privileged' || audit.level !== 'privileged';
       if (!isWatched && (!isPod || enforce.level === 'privileged')) return;
       if (isPod && request.old !== undefined && !isSignificant(object, request.old as unknown as JsonMap))
         return;
-      const pod = podToCheck(isPod ? object : (place.reduce(mapAt, object) as JsonMap));
+      const pod = podToCheck(podOrTemplateOf(request.resource, object));
       if (isExemptPod(pod)) return;
       const noted = describeViolations(audit, pod);
       if (noted !== undefined) request.annotate('pod-security.kubernetes.io/audit-violations', noted);
-      if (isPod) {
-        const violations = violationsOf(enforce, pod);
-        if (violations.length > 0)
-          throw forbiddenRequest(
-            request,
-            `violates PodSecurity "${standardText(enforce)}": ${violationsText(violations)}`,
-          );
-      }
+      const violations = violationsOf(enforce, pod);
+      const remedy = enforcesBaseline && violations.length > 0 ? `. ${remedyFor(request, enforce, pod)}` : '';
+      if (isPod && violations.length > 0)
+        throw forbiddenRequest(
+          request,
+          `violates PodSecurity "${standardText(enforce)}": ${violationsText(violations)}${remedy}`,
+        );
       const warning = describeViolations(warn, pod);
-      if (warning !== undefined) request.warn(warning);
+      if (warning !== undefined) request.warn(warning + remedy);
     },
   };
+
+  function policyIn(namespace: ApiObject): Policy {
+    const isBaseline = enforcesBaseline && defaultsToBaseline(namespace, options);
+    return policyOf({ ...labelsOf(namespace), ...(isBaseline && { [enforceLabel]: 'baseline' }) }, defaults);
+  }
 
   async function checkNamespace(request: AdmissionRequest, object: JsonMap): Promise<void> {
     const labels = labelsOf(object as unknown as ApiObject);
@@ -100,7 +109,10 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
       return;
     }
     if (request.operation === 'CREATE') return;
-    const [enforce, oldEnforce] = [policyOf(labels, defaults).enforce, policyOf(before, defaults).enforce];
+    const [enforce, oldEnforce] = [
+      policyIn(object as unknown as ApiObject).enforce,
+      policyIn(request.old!).enforce,
+    ];
     const isLaxer = enforce.version === oldEnforce.version && !isStricter(enforce.level, oldEnforce.level);
     if (equalJson(enforce, oldEnforce) || enforce.level === 'privileged' || isLaxer) return;
     for (const warning of await warningsOf(request.name, enforce)) request.warn(warning);
@@ -135,6 +147,14 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
   }
 }
 
+/** Names the strictest label that admits a pod which `enforce` rejects. */
+function remedyFor({ namespace }: AdmissionRequest, enforce: Standard, pod: CheckedPod): string {
+  const isBaseline = violationsOf({ ...enforce, level: 'baseline' }, pod).length === 0;
+  const label = `${enforceLabel}=${isBaseline ? 'baseline' : 'privileged'}`;
+  const risk = isBaseline ? '' : ", which gives the namespace's users control of the nodes";
+  return `An administrator can allow the pod with \`kubectl label --overwrite namespace ${namespace!} ${label}\`${risk}`;
+}
+
 /** Describes a pod's violations of an audit or warn standard. */
 function describeViolations(standard: Standard, pod: CheckedPod): string | undefined {
   const violations = violationsOf(standard, pod);
@@ -148,14 +168,6 @@ function isNamespaces({ group, resource }: AdmissionRequest['resource']): boolea
 
 function labelsOf(object: ApiObject | undefined): JsonMap {
   return object?.metadata.labels ?? {};
-}
-
-function podToCheck(pod: JsonMap): CheckedPod {
-  return { annotations: mapOf(mapOf(pod['metadata'])['annotations']), spec: mapOf(pod['spec']) };
-}
-
-function mapAt(holder: JsonMap, field: string): JsonMap {
-  return mapOf(holder[field]);
 }
 
 /**

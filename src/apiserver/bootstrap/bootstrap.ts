@@ -1,6 +1,7 @@
 import { ApiError } from '../../api/meta/status.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation.ts';
 import { flowControlObjects } from '../flow-control/default-objects.ts';
@@ -74,8 +75,9 @@ export async function retryStep(
       lastingErrors?.clear('bootstrap', step);
       return true;
     } catch (error) {
-      // Store errors and admission errors may be transient. Anything else is a bug.
-      if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
+      // Errors of the store, of admission and of the network may be transient. Anything else is a bug.
+      if (!(error instanceof EtcdError || error instanceof ApiError || error instanceof NetworkError))
+        throw error;
       lastingErrors?.publish({ component: 'bootstrap', object: step, cause: error.message });
       logger.warn('bootstrap step failed, retrying', { step, error: error.message });
     }

@@ -1,10 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { findHostImageProblem } from '../../host/admin/host-image-check.ts';
+import { listLabelledNamespaces } from '../../cluster/server/privileged-namespaces.ts';
+import { connectToThisHost } from '../../host/admin/administrator.ts';
 import { agentDirectoryOf, holds, type HostRole } from '../../host/data-directory.ts';
 import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
 import { findStopRisk } from '../../host/guard/stop-risk.ts';
@@ -14,7 +16,7 @@ import { scriptPath } from '../../host/program.ts';
 import { kubeconfigFile } from '../../host/server/server-files.ts';
 import { nodeCommand } from '../../platform/os/process/signals.ts';
 
-/** The install script runs the hidden `drydock install-check` with the new program, before it changes anything. */
+/** The install script runs the hidden `drydock install-check` with the new program. It changes nothing. */
 export function addInstallCheckCommand(program: Command): void {
   const command = program.command('install-check', { hidden: true });
   command.command('directories').action(() => {
@@ -43,16 +45,22 @@ export function addInstallCheckCommand(program: Command): void {
   });
   command.command('quorum').action(async () => {
     const risk = await findStopRisk(unitDirectoryOf('server'));
-    report(risk && `${risk.cause}. ${risk.remedy}.`);
+    if (risk === undefined) return;
+    process.stdout.write(`${risk.cause}. ${risk.remedy}.\n`);
+    // The script distinguishes this from a failure of the check.
+    process.exitCode = 3;
   });
-  command.command('workloads').action(async () => {
-    report(await findHostImageProblem(join(unitDirectoryOf('server'), kubeconfigFile)));
+  // The script runs this one after the server has started, and limits its time.
+  command.command('labels').action(async () => {
+    const { client } = connectToThisHost({ kubeconfig: join(unitDirectoryOf('server'), kubeconfigFile) });
+    let labelled: readonly string[] | undefined;
+    while ((labelled = await listLabelledNamespaces(client)) === undefined) await sleep(200);
+    if (labelled.length === 0) return;
+    const lines = [
+      'These namespaces have the Pod Security label "privileged", because their workloads violate "baseline":',
+      ...labelled.map((line) => `  ${line}`),
+      "Their users can read the cluster's keys. Move such workloads to a namespace of administrators, and remove the label.",
+    ];
+    process.stdout.write(`${lines.join('\n')}\n`);
   });
-}
-
-function report(problem: string | undefined): void {
-  if (problem === undefined) return;
-  process.stdout.write(`${problem}\n`);
-  // The script distinguishes this from a failure of the check.
-  process.exitCode = 3;
 }

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 
 import { copyTaint } from '../../api/nodes/copy-taint.ts';
 import { must } from '../../base/assert.ts';
+import { defaultPorts } from '../../cluster/reserved-ports.ts';
 import { openAgent } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { labelControlPlaneNode, prepareServerAgent } from '../../host/agent/server-agent.ts';
@@ -40,7 +41,15 @@ export function addServerAgentCommand(program: Command): void {
       rejectMissingData('agent', directory, { canRejoin: false });
       const taints = [...settings.nodeMetadata.taints, ...(server.copyOf === undefined ? [] : [copyTaint])];
       const nodeMetadata = { ...settings.nodeMetadata, taints };
-      const options = { ...settings, nodeMetadata, ...(await prepare()), reissueClientCertificate: prepare };
+      const member = server.members.find(({ name }) => name === server.name);
+      const ownServer = { api: server.apiListen.port, peer: member?.peerAddress.port ?? defaultPorts.peer };
+      const options = {
+        ...settings,
+        nodeMetadata,
+        ownServer,
+        ...(await prepare()),
+        reissueClientCertificate: prepare,
+      };
       const config = await openAgent(directory, options);
       recordSetup('agent', directory, config.nodeName);
       willListen(config.kubeletListen);

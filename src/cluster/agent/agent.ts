@@ -28,7 +28,7 @@ import { runWithStatusPages } from '../../proxy/status-pages.ts';
 import { formatAddress } from '../address.ts';
 import { apiServerSlices } from '../api-servers.ts';
 import { hasExternalCni } from '../cluster-network.ts';
-import { reservedAddressCheck } from '../reserved-ports.ts';
+import { hostPortCheck, reservedAddressCheck, type ServerPorts } from '../reserved-ports.ts';
 import { AgentRevocations, type AgentRevocationAdapters } from '../revocation/agent-revocations.ts';
 import type { AgentSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
@@ -94,6 +94,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'providerId'
     | 'resolvConf'
   >;
+  /** Set if a server has started this agent on its own host. */
+  readonly ownServer?: ServerPorts | undefined;
   /** Replaces parts of the failover profile's timing. */
   readonly kubeletTiming?: Partial<KubeletTiming> | undefined;
   /** Whether to open tunnels through which API servers can reach the kubelet. */
@@ -328,6 +330,7 @@ async function runNode(
     listen: kubeletListen,
     advertise: kubeletListen,
     externalAddress,
+    findPortUser: hostPortCheck(() => servers.all, kubeletListen, adapters.ownServer),
     tls: 'mutual',
     podCidr,
     hasExternalCni: hasExternalCni(settings.network),

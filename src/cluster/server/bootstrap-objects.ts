@@ -10,6 +10,7 @@ import type { ServerSettings } from '../settings.ts';
 import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { nodeTrustPath } from '../ca-rotation/rotation-api.ts';
+import { pendingAnnotation } from './privileged-namespaces.ts';
 
 const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
 
@@ -137,7 +138,7 @@ const nodeJoining: readonly BootstrapObject[] = [
 function clusterInfo(
   { apiListen, serviceCidr, clusterCidr, failover, network }: BootstrapSettings,
   ca: string,
-  hasExtraPods: boolean,
+  annotations: Readonly<Record<string, string>>,
 ): readonly BootstrapObject[] {
   const metadata = { name: 'cluster-info', namespace: 'kube-public' };
   const of = (resource: string): BootstrapObject['place'] => ({ ...rbac, resource });
@@ -151,7 +152,7 @@ function clusterInfo(
       place: { group: '', version: 'v1', resource: 'configmaps' },
       metadata: {
         ...metadata,
-        ...(hasExtraPods && { annotations: { [extraPodsDefault.annotation]: 'on' } }),
+        ...(Object.keys(annotations).length > 0 && { annotations }),
       },
       // drydock's agents read the `drydock` key.
       fields: {
@@ -314,7 +315,12 @@ export function localPathClass(path: string | undefined): BootstrapObject {
 export function clusterBootstrapObjects(
   server: BootstrapSettings,
   ca: string,
-  { disablesLocalStorage = false, suspectsHosts = false, defaultsToExtraPods = false } = {},
+  {
+    disablesLocalStorage = false,
+    suspectsHosts = false,
+    defaultsToExtraPods = false,
+    enforcesBaseline = false,
+  } = {},
 ): readonly BootstrapObject[] {
   return [
     ...nodeJoining,
@@ -325,7 +331,10 @@ export function clusterBootstrapObjects(
     ...nodeNameCheck,
     ...(suspectsHosts ? settingsReaders('drydock:failover-reader', failoverConfigMap) : []),
     ...settingsReaders('drydock:dns-reader', dnsConfigMap),
-    ...clusterInfo(server, ca, defaultsToExtraPods),
+    ...clusterInfo(server, ca, {
+      ...(defaultsToExtraPods && { [extraPodsDefault.annotation]: 'on' }),
+      ...(enforcesBaseline && { [pendingAnnotation]: '' }),
+    }),
     ...(disablesLocalStorage ? [] : [localPathClass(server.volumesDirectory)]),
   ];
 }

@@ -1,5 +1,6 @@
 /** The components of a server above its store member, and the order in which they start and stop. */
 
+import { retryStep } from '../../apiserver/bootstrap/bootstrap.ts';
 import { ApiServer, type ApiServerOptions } from '../../apiserver/api-server.ts';
 import { credentialOf } from '../../apiserver/authentication/user.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
@@ -42,6 +43,7 @@ import type { ServerKeys } from '../ca-rotation/server-keys.ts';
 import { ServerRotation } from '../ca-rotation/server-rotation.ts';
 import { nodeUser } from '../../apiserver/authentication/well-known-users.ts';
 import type { LeaderElectionTiming } from '../../client/leader-elector.ts';
+import { labelPrivilegedNamespaces } from './privileged-namespaces.ts';
 
 /** `drydock status` must respond promptly even if the store has no quorum. */
 const membersTimeoutMillis = 3000;
@@ -125,8 +127,8 @@ export interface ControlPlaneAdapters
   readonly fence?: Fence | undefined;
   /** Whether a cluster that this server creates starts extra pods without the setting. Defaults to false. */
   readonly defaultsToExtraPods?: boolean;
-  /** Admits the image `host` only in privileged namespaces. Defaults to false, for clusters without real hosts. */
-  readonly restrictsHostImage?: boolean;
+  /** Enforces Pod Security `baseline` in namespaces without a label. Defaults to false, as in Kubernetes. */
+  readonly enforcesBaseline?: boolean;
   /** Omits the default StorageClass. Defaults to false. */
   readonly disablesLocalStorage?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
@@ -307,6 +309,16 @@ async function startApiServer(
   const rotationService = rotation && new RotationService(rotation);
   const admitsServer = rotationService && (() => rotationService.admitsServer());
   const handleJoin = joinService({ platform, settings, administration, adapters, revocations, admitsServer });
+  const labelNamespaces = async (each: AbortSignal): Promise<void> => {
+    const server = {
+      client: clientOf(platform, settings),
+      logger: platform.logger,
+      podSecurity: settings.admission?.podSecurity,
+      serverName: settings.name,
+      membership: administration,
+    };
+    await retryStep(platform, 'Pod Security labels', () => labelPrivilegedNamespaces(server), each);
+  };
   const apiServer = new ApiServer(withHttp2(platform), {
     ...adapters.apiServer,
     ...trust?.apiServer,
@@ -323,10 +335,10 @@ async function startApiServer(
     // Without NodeRestriction, the Node authorizer lets any node create any pod.
     admission: {
       ...settings.admission,
+      enforcesBaseline: adapters.enforcesBaseline,
       enable: [
         'NodeRestriction',
         'UnsupportedFields',
-        ...(adapters.restrictsHostImage === true ? ['HostImage'] : []),
         ...(settings.copyOf === undefined ? [] : ['TaintCopyNodes']),
       ],
     },
@@ -338,6 +350,8 @@ async function startApiServer(
     ],
     onBootstrapped() {
       adapters.apiServer.onBootstrapped?.();
+      if (adapters.enforcesBaseline === true)
+        void runContained(platform, 'pod-security-labels', labelNamespaces, signal);
       // Not earlier, because the bootstrap objects would add a CA again that the rotation has dropped.
       if (rotation !== undefined)
         void runContained(platform, 'ca-rotation', (each) => new ServerRotation(rotation).run(each), signal);

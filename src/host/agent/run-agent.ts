@@ -91,6 +91,7 @@ export type AgentStartOptions = RuntimeChoice & {
   /** If set, the node keeps its address even if the host loses it. */
   readonly advertiseAddress?: string;
   readonly token?: string;
+  readonly ownServer?: AgentAdapters['ownServer'];
   /** Replaces a client certificate that is not valid at this time. By default, the agent rejoins with `token`. */
   readonly reissueClientCertificate?: () => Promise<unknown>;
 };
@@ -200,6 +201,7 @@ export async function runAgent(
         resolvConf: options.resolvConf,
       },
       kubeletTiming: options.kubeletTiming,
+      ownServer: options.ownServer,
       proxyMode,
       guardsPolicies: true,
       podNetworkBackend: options.podNetworkBackend,

@@ -70,6 +70,7 @@ function readPodSecurity(configuration: YamlField): AdmissionConfiguration {
   return {
     podSecurity: {
       defaults: policy.value,
+      ...(defaults.field('enforce').text() === 'privileged' && { allowsPrivileged: true }),
       exemptions: {
         usernames: exempted('usernames'),
         runtimeClasses: exempted('runtimeClasses', dnsSubdomainProblems),

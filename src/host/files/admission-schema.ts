@@ -28,7 +28,11 @@ const limitedResource = objectOf({
 export const admissionSchema: JSONSchemaType<AdmissionConfiguration> = {
   type: 'object',
   properties: {
-    podSecurity: { ...podSecurity, nullable: true },
+    podSecurity: {
+      ...podSecurity,
+      properties: { ...podSecurity.properties, allowsPrivileged: { type: 'boolean', nullable: true } },
+      nullable: true,
+    },
     limitedResources: { type: 'array', items: limitedResource, nullable: true },
   },
   required: [],

@@ -90,7 +90,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     suspectsHosts: true,
     fence: fenceOf(host),
     defaultsToExtraPods: true,
-    restrictsHostImage: !isLocal,
+    enforcesBaseline: !isLocal,
     sharedVolumesDirectory: isLocal ? config.volumesDirectory : undefined,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: () => openServerTrust(platform, { config, clusterCa: currentCa }),

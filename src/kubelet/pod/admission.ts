@@ -7,9 +7,10 @@ import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { DeviceInventory } from '../devices/inventory.ts';
 import { isEvictable } from '../eviction/eviction.ts';
-import type { PodSandbox, ResourceGrant } from '../runtime/runtime.ts';
+import type { HostPort, PodSandbox, ResourceGrant } from '../runtime/runtime.ts';
 import { checkPodFit, checkResourceFit, osMismatch, requestsMore } from './fit.ts';
 import { checkPodNames } from './paths.ts';
+import { hostPortsOf } from './sandbox-config.ts';
 import { qosClassOf, type PodFailure } from './status.ts';
 import { checkSysctls } from './sysctls.ts';
 
@@ -163,6 +164,20 @@ export function checkPodSafety(pod: Pod, allowedSysctls: readonly string[] = [])
   if (pod.spec.os?.name === 'windows') return rejected(osMismatch);
   const failure = checkPodNames(pod) ?? checkSysctls(pod.spec, allowedSysctls);
   return failure && rejected(failure);
+}
+
+/** Returns the component of the cluster that uses a port of the node, such as `the kubelet`. */
+export type FindPortUser = (port: HostPort) => string | undefined;
+
+/** Returns why a pod may not have one of its host ports, or undefined. It also applies to static and critical pods. */
+export function checkHostPorts(pod: Pod, findUser: FindPortUser | undefined): PodFailure | undefined {
+  for (const port of hostPortsOf(pod)) {
+    const user = findUser?.(port);
+    if (user === undefined) continue;
+    const message = `${user} uses the node's port ${port.hostPort}/${port.protocol}: choose another hostPort`;
+    return rejected({ reason: 'NodePorts', message });
+  }
+  return undefined;
 }
 
 /** Orders resizes by descending priority, and then puts Guaranteed pods first. */

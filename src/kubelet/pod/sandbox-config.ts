@@ -84,7 +84,8 @@ export function fullNameOf({ metadata, spec }: Pod, hostname: string, domain = '
   return `${hostname}.${spec.subdomain}.${metadata.namespace ?? 'default'}.svc.${domain}`;
 }
 
-function hostPortsOf({ spec }: Pod): readonly HostPort[] {
+/** Returns the host ports of a pod, including those of its init containers. */
+export function hostPortsOf({ spec }: Pod): readonly HostPort[] {
   return [...(spec.initContainers ?? []), ...spec.containers].flatMap(({ ports = [] }) =>
     ports.flatMap(({ hostPort, containerPort, hostIP, protocol = 'TCP' }) =>
       hostPort === undefined || hostPort === 0

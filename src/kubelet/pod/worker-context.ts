@@ -13,7 +13,7 @@ import type { NodeCgroups } from '../node/cgroups.ts';
 import type { Runtime, RuntimeVersion } from '../runtime/runtime.ts';
 import type { LazyCsi } from '../volumes/csi/lazy-csi.ts';
 import type { PodLayout } from '../volumes/pod-layout.ts';
-import type { PodAdmission } from './admission.ts';
+import type { FindPortUser, PodAdmission } from './admission.ts';
 import type { PodNetworkPolicies } from './network-policies.ts';
 import type { NodeObjects } from './objects.ts';
 import type { DnsHealth } from '../node/dns-health.ts';
@@ -48,6 +48,7 @@ export interface PodWorkerContext {
   readonly features: RuntimeVersion['features'];
   readonly userNamespaces: UserNamespaces;
   readonly allowedUnsafeSysctls: readonly string[] | undefined;
+  readonly findPortUser: FindPortUser | undefined;
   readonly hostIP: string;
   readonly clusterDns: ClusterDns | undefined;
   readonly dnsHealth: DnsHealth | undefined;

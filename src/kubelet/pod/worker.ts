@@ -19,7 +19,7 @@ import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { readHostResolver } from '../node/host-resolver.ts';
 import { planPod, replacesImage } from './actions.ts';
 import type { Attempt, PodAction, PodPlan } from './actions.ts';
-import { checkPodSafety, grantOf } from './admission.ts';
+import { checkHostPorts, checkPodSafety, grantOf } from './admission.ts';
 import { PodCgroup, removePodCgroups } from './cgroups.ts';
 import { copyHoldMessage, type CopyHold } from './copy-hold.ts';
 import type { PodEvents } from './events.ts';
@@ -509,7 +509,7 @@ export class PodWorker {
     const released = runsContainer ? undefined : directoryCleanedBy(this.#pod);
     if (released !== undefined) return await this.#runCleaner(released);
     if (sandbox !== undefined) return admission.readmit(this, sandbox);
-    const rejection = await admission.admit(this);
+    const rejection = checkHostPorts(this.#pod, this.#context.findPortUser) ?? (await admission.admit(this));
     if (rejection !== undefined) return this.fail(rejection, 0);
     if (this.#status?.startTime === undefined) this.#reportUnappliedFields(this.#pod.spec);
   }

@@ -156,12 +156,11 @@ require() {
 guard() {
   status=0
   output=$(timeout $check_seconds_max "$staged/bin/drydock" install-check "$1" 2>&1 </dev/null) || status=$?
-  case $1:$status in
-  # A release without this check admits all workloads.
-  *:0 | workloads:2) return ;;
-  *:2) problem="failed to check the $1: this release has no such check" ;;
-  *:3) problem=$output ;;
-  *:124) problem="failed to check the $1: the servers did not respond within $check_seconds_max s" ;;
+  case $status in
+  0) return ;;
+  2) problem="failed to check the $1: this release has no such check" ;;
+  3) problem=$output ;;
+  124) problem="failed to check the $1: the servers did not respond within $check_seconds_max s" ;;
   *) problem="failed to check the $1: ${output#drydock: }" ;;
   esac
   [ -n "$force" ] || fail "cannot install $version: $problem
@@ -242,10 +241,7 @@ main() {
     esac
   done
   case $running in
-  *drydock-server*)
-    guard quorum
-    guard workloads
-    ;;
+  *drydock-server*) guard quorum ;;
   esac
   # From here on, a lost terminal must not leave the services stopped.
   trap '' HUP
@@ -261,6 +257,12 @@ main() {
   fi
   [ -z "$running" ] || timeout 120 systemctl start $running ||
     fail "installed $version, but ${running% } did not start: see \"journalctl -t drydock\""
+  case $running in
+  *drydock-server*)
+    timeout $check_seconds_max "$link" install-check labels 2>/dev/null </dev/null || [ $? = 2 ] ||
+      echo 'install.sh: warning: failed to list the namespaces that the upgrade labels as privileged: see "journalctl -t drydock"' >&2
+    ;;
+  esac
   for each in server agent; do
     [ ! -e "$units/drydock-$each.service" ] || grep -q "^ExecStart=.*/lib/drydock/bin/node" "$units/drydock-$each.service" ||
       echo "install.sh: warning: drydock-$each still runs another installation: run this script with \"$each\" and its flags" >&2

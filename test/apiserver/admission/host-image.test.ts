@@ -1,10 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { createApiClient } from '../../../src/client/http-api-client.ts';
-import { describeHostImageProblem } from '../../../src/host/admin/host-image-check.ts';
 import { openEmbedded } from '../../kubelet/runtime/embedded.ts';
 import { simWorld } from '../../kubelet/worlds.ts';
-import { Harness, pod, testAdmission } from '../harness.ts';
+import { Harness, pod } from '../harness.ts';
 
 const enforce = 'pod-security.kubernetes.io/enforce';
 const pods = '/api/v1/namespaces/n/pods';
@@ -86,75 +84,6 @@ describe.each([
     await h.must('POST', pods, pod('p', { spec: onHost }));
     const { headers } = await h.patch('/api/v1/namespaces/n', { metadata: { labels } });
     expect(headers['warning']).toContain('p: host image');
-  });
-});
-
-describe('the image "host" on real hosts', () => {
-  const template = { metadata: { labels: { a: 'b' } }, spec: onHost };
-  const deployment = (name) => ({
-    metadata: { name },
-    spec: { selector: { matchLabels: { a: 'b' } }, template },
-  });
-  const deployments = '/apis/apps/v1/namespaces/n/deployments';
-  const label = (h, level) => h.patch('/api/v1/namespaces/n', { metadata: { labels: { [enforce]: level } } });
-  const command = `kubectl label --overwrite namespace n ${enforce}=privileged`;
-  async function startRestricting() {
-    const h = await Harness.start({ admission: { ...testAdmission, enable: ['HostImage'] } });
-    await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'n' } });
-    return h;
-  }
-
-  it('is admitted only in kube-system and in a namespace with the label', async () => {
-    const h = await startRestricting();
-    for (const spec of [
-      onHost,
-      { initContainers: [container('i', 'host')] },
-      { volumes: [{ name: 'v', image: { reference: 'host' } }] },
-    ]) {
-      const { status, json } = await h.call('POST', pods, pod('p', { spec: { ...ordinary, ...spec } }));
-      expect([status, json.message]).toEqual([403, expect.stringContaining(command)]);
-    }
-    const { status, headers } = await h.call('POST', deployments, deployment('d'));
-    expect([status, headers['warning']]).toEqual([201, expect.stringContaining(command)]);
-    await h.must('POST', '/api/v1/namespaces/kube-system/pods', pod('p', { spec: onHost }));
-    await label(h, 'privileged');
-    await h.must('POST', pods, pod('p', { spec: onHost }));
-  });
-
-  it('stays in a pod that has it, and spreads to no other container', async () => {
-    const h = await startRestricting();
-    await label(h, 'privileged');
-    await h.must('POST', pods, pod('p', { spec: { ...onHost, initContainers: [container('i', 'box:1')] } }));
-    await label(h, null);
-    for (const [path, list, name] of [
-      ['p', 'initContainers', 'i'],
-      ['p/ephemeralcontainers', 'ephemeralContainers', 'e'],
-    ]) {
-      const { json } = await h.patch(`${pods}/${path}`, { spec: { [list]: [container(name, 'host')] } });
-      expect(json.message).toContain(`container "${name}" must not use the image "host"`);
-    }
-    expect((await h.patch(`${pods}/p`, { metadata: { labels: { a: 'b' } } })).status).toBe(200);
-    await h.must('DELETE', `${pods}/p`);
-  });
-
-  it('is reported before an upgrade, once for each workload that needs the label', async () => {
-    const h = await start({});
-    const request = (_server, { method, path, headers }) => h.respond(method, path, undefined, { headers });
-    const client = createApiClient(
-      { ...h.platform, network: { http: { request } } },
-      { servers: [{ host: 's', port: 1 }], tls: 'mutual', userAgent: 'test' },
-    );
-    const { uid } = (await h.must('POST', deployments, deployment('web'))).metadata;
-    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid }];
-    await h.must('POST', pods, { metadata: { name: 'owned', ownerReferences }, spec: onHost });
-    for (const name of ['bare', 'done']) await h.must('POST', pods, pod(name, { spec: onHost }));
-    await h.patch(`${pods}/done/status`, { status: { phase: 'Succeeded' } });
-    await h.must('POST', pods, pod('other', { spec: ordinary }));
-    await h.must('POST', '/api/v1/namespaces/kube-system/pods', pod('p', { spec: onHost }));
-    const lines = (await describeHostImageProblem(client)).split('\n').filter((line) => line.startsWith(' '));
-    expect(lines).toEqual(['  in n: deployments/web, pods/bare', `  ${command}`]);
-    await label(h, 'privileged');
-    expect(await describeHostImageProblem(client)).toBeUndefined();
   });
 });
 

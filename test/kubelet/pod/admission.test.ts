@@ -5,7 +5,8 @@ import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import type { ResourceClient } from '../../../src/client/api-client.ts';
 import type { Lister } from '../../../src/client/informer.ts';
 import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';
-import { checkPodSafety, grantOf, PodAdmission } from '../../../src/kubelet/pod/admission.ts';
+import { hostPortCheck } from '../../../src/cluster/reserved-ports.ts';
+import { checkHostPorts, checkPodSafety, grantOf, PodAdmission } from '../../../src/kubelet/pod/admission.ts';
 import type { PodSandbox } from '../../../src/kubelet/runtime/runtime.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { podOf } from '../objects.ts';
@@ -139,4 +140,30 @@ it('grants deferred resizes by priority, then QoS class, then waiting time', () 
     return granted.name;
   });
   expect(order).toEqual(['holder', 'urgent', 'guaranteed', 'early', 'late']);
+});
+
+it.for([
+  ['a server', 7443, 'TCP', 'the API server'],
+  ['a server', 7380, 'TCP', 'the store'],
+  ['a server', 7443, 'UDP', undefined],
+  ["a server's host", 6443, 'TCP', 'the API server'],
+  ["a server's host", 2380, 'TCP', 'the store'],
+  ['another host', 6443, 'TCP', undefined],
+  ['another host', 10_250, 'TCP', 'the kubelet'],
+  ['another host', 8472, 'UDP', 'VXLAN'],
+  ['another host', 80, 'TCP', undefined],
+])('the agent of %s finds that port %i/%s belongs to %s', ([place, hostPort, protocol, user]) => {
+  const kubelet = { host: place === "a server's host" ? '10.0.0.1' : '10.0.0.2', port: 10_250 };
+  const own = place === 'a server' ? { api: 7443, peer: 7380 } : undefined;
+  const check = hostPortCheck(() => [{ host: '10.0.0.1', port: 6443 }], kubelet, own);
+  const withPort = (hostIP) => [
+    { name: 'c', ports: [{ containerPort: hostPort, hostPort, protocol, hostIP }] },
+  ];
+  for (const spec of [
+    { containers: withPort() },
+    { containers: withPort('127.0.0.1') },
+    { containers: withPort(), hostNetwork: true },
+    { containers: [], initContainers: withPort('10.0.0.100') },
+  ])
+    expect(/rejected: (.*) uses/.exec(checkHostPorts({ spec }, check)?.message)?.[1]).toBe(user);
 });

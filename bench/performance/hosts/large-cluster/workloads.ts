@@ -2,7 +2,7 @@
 
 import { isApiError } from '../../../../src/api/meta/status.ts';
 import { apiVersionOf } from '../../../../src/api/meta/resource.ts';
-import { privilegedLabels } from '../../../../src/api/pods/host-image.ts';
+import { privilegedLabels } from '../../../../src/api/pod-security/policy.ts';
 import type { ApiObject, NewObject } from '../../../../src/api/types/meta.ts';
 import type { ApiClient, ResourceRef } from '../../../../src/client/api-client.ts';
 import {
