@@ -45,8 +45,10 @@ export interface Processes {
   readonly exposedSockets?: ExposedSockets;
 }
 
-/** The sockets that other machines can reach. A UDP socket with an ephemeral port counts as a client's, and is omitted. */
+/** The sockets on addresses other than the loopback. A UDP socket with an ephemeral port counts as a client's, and is omitted. */
 export interface ExposedSockets {
+  /** Reports whether this host supports `LaunchSpec.exposedPorts`. */
+  canConfine(): Promise<boolean>;
   list(): Promise<readonly ExposedSocket[]>;
   /** Returns the processes of `families` that hold one of `sockets`. It inspects every process of the host. */
   findHolders<Family extends ProcessFamily>(
@@ -55,10 +57,13 @@ export interface ExposedSockets {
   ): readonly SocketHolder<Family>[];
 }
 
-export interface ExposedSocket {
-  readonly id: string;
-  readonly protocol: 'TCP' | 'UDP';
+export interface ExposedPort {
+  readonly protocol: string;
   readonly port: number;
+}
+
+export interface ExposedSocket extends ExposedPort {
+  readonly id: string;
 }
 
 export interface SocketHolder<Family> {
@@ -85,6 +90,8 @@ export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' 
    * more variables than `environment`. `sh` with the path of a script starts fastest.
    */
   readonly prepares?: boolean;
+  /** If set, other machines can reach the program and its descendants only on these ports. */
+  readonly exposedPorts?: readonly ExposedPort[] | undefined;
   /** Allows writing to the program's stdin through `openInput`. By default stdin is empty. */
   readonly hasInput?: boolean;
 }

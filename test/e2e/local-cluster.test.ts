@@ -172,7 +172,7 @@ ${host('other', { securityContext: { runAsUser: 7 } })}
 ${host('exposed', {}, { command: ['busybox', 'httpd', '-f', '-p', '31151'] })}
 reports() { kubectl events --for pod/$1 | grep -q "$2"; }
 eventually reports broken 'outside the pod'; eventually reports other 'support runAsUser: 7'
-eventually sh -c 'kubectl get pod exposed -o jsonpath={..terminated.message} | grep -q "could reach its TCP port 31151"'
+eventually sh -c 'kubectl get pod exposed -o jsonpath={..terminated.message} | grep -q "opened TCP port 31151"'
 eventually sh -c 'kubectl get pod walled -o jsonpath={..waiting.message} | grep -q "cannot enforce the NetworkPolicy deny"'
 kubectl get pods broken good other walled --no-headers | awk '{ print $1, $2 }'; kill $cluster; wait $cluster`);
     expect(output).toBe('broken 0/1\ngood 1/1\nother 0/1\nwalled 0/1\n');

@@ -367,8 +367,9 @@ function runtimeAdapters(
         registries: options.registries,
         logBounds: options.logBounds,
         network,
-        // On other hosts, the operator has accepted the shared network with `--proxy userspace`.
-        stopsExposedPods: network === undefined && config.registration === 'planned',
+        // The nodes of `drydock up` share one machine, so a pod on all addresses would respond for other pods.
+        exposedPods:
+          network !== undefined ? undefined : config.registration === 'planned' ? 'stop' : 'confine',
         logRoot,
       });
       reportIsolation(platform, directory, embedded);

@@ -126,7 +126,7 @@ export async function openNodeRuntime(
     readonly logBounds?: LogBounds | undefined;
     /** The pod network. Defaults to a loopback network. */
     readonly network?: PodNetwork | undefined;
-    readonly stopsExposedPods?: boolean;
+    readonly exposedPods?: 'confine' | 'stop' | undefined;
     /** The host's /var/log, if container logs belong there. */
     readonly logRoot?: string | undefined;
   },
@@ -159,7 +159,7 @@ export async function openNodeRuntime(
         version: packageVersion(),
         directory,
         network,
-        stopsExposedPods: options.stopsExposedPods,
+        exposedPods: options.exposedPods,
         isolation,
         ...(images !== undefined && { images }),
         hidden: store !== undefined && needsStore ? new HiddenDirectory(platform, store) : undefined,

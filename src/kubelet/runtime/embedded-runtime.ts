@@ -19,7 +19,7 @@ import { launchContainer } from './container-launch.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
 import { commandOf, planContainer } from './container-plan.ts';
-import { guardExposure } from './exposure-guard.ts';
+import { exposedPortsOf, guardExposure } from './exposure-guard.ts';
 import type { HiddenDirectory } from './hidden-directory.ts';
 import { HostLogs, podLogName } from './host-logs.ts';
 import type { ImageStore, UnpackedImage } from './images/image-store.ts';
@@ -102,13 +102,18 @@ export class EmbeddedRuntime implements Runtime {
   readonly #background = new AbortController();
   #isShutDown = false;
 
+  #confinesPods = false;
+
   /** Opens the runtime and adopts the containers that a previous agent process left running. */
   static async open(platform: Platform, options: EmbeddedRuntimeOptions): Promise<EmbeddedRuntime> {
     const runtime = new EmbeddedRuntime(platform, options);
     await runtime.#recover();
     await runtime.#removeRetiredLayers();
     if (options.images?.hold !== undefined) await runtime.#releaseImages();
-    if (options.stopsExposedPods === true) runtime.#startExposureGuard();
+    if (options.exposedPods !== undefined) {
+      runtime.#confinesPods = (await platform.processes.exposedSockets?.canConfine()) === true;
+      if (options.exposedPods === 'stop' || !runtime.#confinesPods) runtime.#startExposureGuard();
+    }
     return runtime;
   }
 
@@ -342,6 +347,8 @@ export class EmbeddedRuntime implements Runtime {
       program = await launchContainer(this.#platform, {
         directory: runDirectory,
         ...launch,
+        ...(this.#confinesPods &&
+          this.#familyOf(sandbox) && { exposedPorts: exposedPortsOf(sandbox.config.hostPorts ?? []) }),
         // A terminal needs an open stdin, because end of file would close the session.
         hasInput: terminal || input !== undefined,
       });
@@ -828,8 +835,11 @@ export interface EmbeddedRuntimeOptions {
   readonly images?: RuntimeImages;
   /** A directory that no volume may show. */
   readonly hidden?: HiddenDirectory | undefined;
-  /** Whether to stop pods that share the host's ports and that other machines can reach. Defaults to false. */
-  readonly stopsExposedPods?: boolean | undefined;
+  /**
+   * What to do with a pod that opens a port on the host's addresses without `hostPort` or `hostNetwork`. Both values
+   * keep other machines from that port if the host supports it, and otherwise stop the pod. `stop` always stops it.
+   */
+  readonly exposedPods?: 'confine' | 'stop' | undefined;
   /** The PATH of containers that do not set one. */
   readonly programPath: string;
   readonly logBounds?: LogBounds | undefined;

@@ -1,11 +1,11 @@
 /**
- * Stops the pods of a loopback network that other machines can reach. They share the host's network namespace, and
- * without privileges no kernel feature restricts the addresses that a program binds, so the guard has to poll.
+ * Stops the pods of a loopback network that listen on other addresses, where they share their ports with the host and
+ * with each other. It has to poll, so `LaunchSpec.exposedPorts` keeps other machines away in the meantime.
  */
 
 import { isLoopback } from '../../base/ip.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { ExposedSocket, ProcessFamily } from '../../platform/processes.ts';
+import type { ExposedPort, ExposedSocket, ProcessFamily } from '../../platform/processes.ts';
 import type { HostPort } from './runtime.ts';
 
 /** A poll takes about 15 ms of CPU time, because the kernel walks its whole table of connections. */
@@ -54,15 +54,20 @@ export async function guardExposure(
   }
 }
 
+/** Returns the ports on which a pod has asked to be reachable from other machines. */
+export function exposedPortsOf(hostPorts: readonly HostPort[]): readonly ExposedPort[] {
+  return hostPorts
+    .filter(({ hostIP = '' }) => !isLoopback(hostIP))
+    .map(({ protocol, hostPort }) => ({ protocol, port: hostPort }));
+}
+
 function isRequested({ protocol, port }: ExposedSocket, { hostPorts }: GuardedPod): boolean {
-  return hostPorts.some(
-    (each) => each.protocol === protocol && each.hostPort === port && !isLoopback(each.hostIP ?? ''),
-  );
+  return exposedPortsOf(hostPorts).some((each) => each.protocol === protocol && each.port === port);
 }
 
 function messageOf({ protocol, port }: ExposedSocket): string {
   return (
-    `stopped the pod, because other machines could reach its ${protocol} port ${port} on the host's network: ` +
+    `stopped the pod, because it opened ${protocol} port ${port} on the host's own addresses: ` +
     `listen on $POD_IP, set hostPort: ${port} or hostNetwork, or use \`drydock local\` with user namespaces`
   );
 }

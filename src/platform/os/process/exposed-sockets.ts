@@ -1,13 +1,14 @@
 import { readFile } from 'node:fs/promises';
 
 import type { ExposedSocket, ExposedSockets, ProcessFamily, SocketHolder } from '../../processes.ts';
+import { canGate } from './listener-gate.ts';
 import { descendsFrom, environmentOf, readLiveProcesses, socketsOf } from './process-family.ts';
 import { readSocketTable } from './socket-table.ts';
 
 /** Matches 127.0.0.0/8, its mapped form, and ::1. */
 const loopbackPattern = /^(?:(?:0{20}ffff)?7f.{6}|0{31}1)$/;
 
-export const exposedSockets: ExposedSockets = { list, findHolders };
+export const exposedSockets: ExposedSockets = { canConfine: canGate, list, findHolders };
 
 async function list(): Promise<readonly ExposedSocket[]> {
   const [tcp, udp, range] = await Promise.all([

@@ -7,6 +7,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { ProcessError } from '../../errors.ts';
 import type { DetachedProcess, LaunchSpec } from '../../processes.ts';
 import { DirectoryWatch, OsDetachedProcess } from './detached-process.ts';
+import { underGate } from './listener-gate.ts';
 import { isProcessAlive } from './process-stat.ts';
 import { shimScript, stageScript, takeOverScript } from './shim.ts';
 import { diskError, trySpawn, systemCode } from '../system-errors.ts';
@@ -16,6 +17,10 @@ const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 /** How long to wait for a shim to fill in `report` after creating it. */
 const claimMillisMax = 1000;
 const claimPollMillis = 5;
+
+type Command = LaunchSpec['command'];
+/** Runs the script of `spawnScript`. */
+const evaluate: Command = ['sh', '-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim'];
 
 /** The contents of the shim's `report` file. */
 interface Report {
@@ -80,7 +85,7 @@ export async function findLaunched(directory: string): Promise<DetachedProcess |
   // PIDs and start times are meaningful only within one boot.
   const isOfThisBoot = report.bootId === (currentBootId() ?? '');
   if (isOfThisBoot && isProcessAlive(report.pid, report.startId) && !existsSync(join(directory, 'hold')))
-    await once(spawnScript(directory, takeOverScript), 'exit');
+    await once(spawnScript(directory, takeOverScript, evaluate), 'exit');
   return new OsDetachedProcess(
     directory,
     isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' },
@@ -88,10 +93,11 @@ export async function findLaunched(directory: string): Promise<DetachedProcess |
 }
 
 function startShim(spec: LaunchSpec, prepares: boolean) {
-  const { directory, command, environment, workingDirectory, hasInput = false } = spec;
+  const { directory, command, environment, workingDirectory, exposedPorts, hasInput = false } = spec;
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const place = [workingDirectory, String(variables.length), String(prepares)];
-  const shim = spawnScript(directory, shimScript, [...place, ...command], {
+  const plain: Command = [...evaluate, ...place, ...command];
+  const shim = spawnScript(directory, shimScript, exposedPorts ? underGate(plain, exposedPorts) : plain, {
     DRYDOCK_STAGE: stageScript,
     ...(hasInput && { DRYDOCK_INPUT: 'yes' }),
     ...Object.fromEntries(variables.map((variable, i) => [`DRYDOCK_${i}`, variable])),
@@ -101,8 +107,8 @@ function startShim(spec: LaunchSpec, prepares: boolean) {
   return shim;
 }
 
-function spawnScript(directory: string, script: string, args: readonly string[] = [], variables = {}) {
-  return spawn('sh', ['-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim', ...args], {
+function spawnScript(directory: string, script: string, [program, ...args]: Command, variables = {}) {
+  return spawn(program, args, {
     cwd: directory,
     env: { PATH: process.env['PATH'] ?? defaultPath, DRYDOCK_SHIM: script, ...variables },
     detached: true,
