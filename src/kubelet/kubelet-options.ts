@@ -138,7 +138,7 @@ export interface KubeletOptions {
   readonly findPortUser?: FindPortUser;
   /** The node-pressure eviction policy. If unset, pods are never evicted. */
   readonly eviction?: EvictionPolicy;
-  /** Whether disk pressure stops the pods that cause it (eviction/disk-guard.ts), instead of those that Kubernetes would. */
+  /** Whether eviction also considers local volumes (eviction/disk-guard.ts) and the host's own directories. */
   readonly guardsDisk?: boolean;
   readonly timing: KubeletTiming;
   /** Maps a ClusterIP to the address at which this node's proxy serves it. */

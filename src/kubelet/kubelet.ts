@@ -192,11 +192,8 @@ export class Kubelet {
     }
     const volumeImages = (): Promise<readonly string[]> =>
       listVolumeImages(this.#platform.disk, this.#directories.disk);
-    scope.add((taskSignal) =>
-      new ImageCollector(this.#platform, runtime, volumeImages, this.#options.imageCollection).run(
-        taskSignal,
-      ),
-    );
+    const images = new ImageCollector(this.#platform, runtime, volumeImages, this.#options.imageCollection);
+    scope.add((taskSignal) => images.run(taskSignal));
     scope.add((taskSignal) => registrar.run(taskSignal));
     const lease = new NodeLease(this.#platform, this.#options);
     scope.add((taskSignal) => lease.run(taskSignal));
@@ -274,6 +271,7 @@ export class Kubelet {
         pidsOf: cgroups && ((path) => cgroups.pidsOf(path)),
         directory,
         diskGuard,
+        images,
         runtime,
         pods: podLister,
         workers,

@@ -1,57 +1,141 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { DiskGuard } from '../../src/kubelet/eviction/disk-guard.ts';
-import { chooseDiskUser } from '../../src/kubelet/eviction/disk-users.ts';
 import { defaultEvictionThresholds, isEvictable } from '../../src/kubelet/eviction/eviction.ts';
+import { largestIn } from '../../src/kubelet/eviction/largest-directories.ts';
 import { storageExcessOf } from '../../src/kubelet/eviction/local-storage.ts';
-import { rankForEviction } from '../../src/kubelet/eviction/ranking.ts';
-import { shortagesOf } from '../../src/kubelet/eviction/signals.ts';
-import { deleteWorkloadCommand } from '../../src/kubelet/eviction/workload-command.ts';
+import { rankForEviction, requestedBytes } from '../../src/kubelet/eviction/ranking.ts';
+import { isShort, readingsOf } from '../../src/kubelet/eviction/signals.ts';
+import { UsageHistory } from '../../src/kubelet/eviction/usage-history.ts';
+import { stopWorkloadCommand } from '../../src/kubelet/eviction/workload-command.ts';
 import type { MachineUsage } from '../../src/kubelet/node/usage.ts';
+import { EmbeddedRuntime } from '../../src/kubelet/runtime/embedded-runtime.ts';
 import { LastingErrors } from '../../src/platform/lasting-errors.ts';
+import { withSimulatedKubelet } from './kubelet-fixture.ts';
 import { podOf } from './objects.ts';
 import { simWorld } from './worlds.ts';
 
-const consumer = (name: string, usedBytes: number, memory: string, priority = 0) => ({
-  pod: podOf({
-    metadata: { name },
-    spec: {
-      priority,
-      containers: [{ name: 'main', image: 'i', resources: { requests: { memory } } }],
-    },
-  }),
-  used: usedBytes,
+const system = 2_000_000_000;
+
+/**
+ * Runs a node with 4,000 units and a threshold of 400 for an hour, and returns the evicted users. A user has `used` units
+ * at first, and takes `rate` a second from the second `from`, up to `max`. The user `host` is not a pod.
+ */
+function evictionsOf(users, { isMeasured = true } = {}) {
+  const state = Object.entries(users).map(([key, user]) => ({ key, used: 0, rate: 0, from: 1, ...user }));
+  const availableNow = () => state.reduce((rest, { used }) => rest - used, 4000);
+  const [history, evicted] = [new UsageHistory(), []];
+  for (let second = 0; second < 3600; second += 2) {
+    const active = state.filter(({ key }) => !evicted.includes(key));
+    for (const user of active.filter(({ from }) => second >= from))
+      user.used = Math.min(user.used + Math.min(2 * user.rate, availableNow()), user.max ?? Infinity);
+    const reading = { total: 4000, threshold: 400, available: availableNow() };
+    if (!history.isDue(reading, isMeasured) && !isShort(reading)) {
+      history.confirm(second * 1000);
+      continue;
+    }
+    const consumers = active
+      .filter(({ key }) => key !== 'host')
+      .map(({ key, used, priority, claim, requested = claim ?? 0, isLog }) => ({
+        key,
+        pods: [podOf({ spec: { priority } })],
+        isVolume: claim !== undefined,
+        used,
+        requested,
+        unbounded: isLog ? 0 : used,
+        initial: 0,
+      }));
+    const baselines = history.record(reading, consumers, second * 1000);
+    expect(baselines.length).toBeLessThanOrEqual(18);
+    const [first] = isShort(reading) ? rankForEviction(reading, consumers, baselines) : [];
+    if (first === undefined) continue;
+    expect(reading.available).toBeGreaterThan(0);
+    evicted.push(first.key);
+    if (!first.isVolume) state.find(({ key }) => key === first.key).used = 0;
+  }
+  return evicted;
+}
+
+describe('the ranking', () => {
+  const [db, small, fast] = [{ claim: 500, used: 519, rate: 0.02 }, { used: 8 }, { rate: 30 }];
+  const many = (count, user) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`p${i}`, user]));
+
+  it.each([
+    ['a fast writer, and not the database above its claim', { db, small, fast }, ['fast']],
+    ['a fast writer with a higher priority', { db, small, fast: { ...fast, priority: 9 } }, ['fast']],
+    ['a slow leak', { db, small, host: { used: 2500 }, leak: { rate: 0.2 } }, ['leak']],
+    ['no pod for a program of the host', { db, small, idle: { used: 300 }, host: fast }, []],
+    ['no pod for a slow program of the host', { db, small, host: { used: 2800, rate: 0.2 } }, []],
+    ['none of many small pods for a program of the host', { ...many(40, { used: 50 }), host: fast }, []],
+    ['no pod for a system pod', { db, small, fast: { ...fast, priority: system } }, []],
+    ['no pod for its bounded log', { log: { rate: 1, max: 150, isLog: true }, host: { used: 3550 } }, []],
+    [
+      'a writer that follows the host',
+      { db, host: { ...fast, max: 3150 }, late: { ...fast, from: 900 } },
+      ['late'],
+    ],
+    ['a volume that grows', { db, small, volume: { ...fast, claim: 100 } }, ['volume']],
+    [
+      'a volume that grows within its claim',
+      { db, idle: { used: 300 }, big: { ...fast, claim: 9000 } },
+      ['big'],
+    ],
+    ['no volume that has stopped growing', { small, full: { claim: 100, used: 3700 } }, []],
+    ['no volume that has an hour left', { small, slow: { claim: 100, used: 3400, rate: 0.1 } }, []],
+    ['a writer before a larger idle pod', { idle: { used: 2000 }, fast }, ['fast']],
+    ['a lower priority first', { low: { used: 1500, priority: -1 }, fast }, ['low', 'fast']],
+    [
+      'a pod above its request for one that grows within its own',
+      { small, host: { used: 2000 }, batch: { used: 300 }, db: { ...fast, requested: 1500, max: 1500 } },
+      ['batch'],
+    ],
+    [
+      'a pod within its request last',
+      { small, host: { used: 2000 }, db: { ...fast, requested: 3000 } },
+      ['db'],
+    ],
+  ])('evicts %s', (_, users, expected) => {
+    expect(evictionsOf(users)).toEqual(expected);
+  });
+
+  it('evicts as many of the pods that together are the cause as it must', () => {
+    expect(evictionsOf({ host: { used: 500 }, small, ...many(50, { rate: 1, max: 64 }) })).toEqual(['p0', 'p1']);
+  });
+
+  it('ranks a shortage whose beginning it has not measured by priority, and then by the excess', () => {
+    const users = {
+      small: { used: 8, priority: -1 },
+      modest: { used: 1000, requested: 1000 },
+      important: { used: 1500, priority: 1 },
+      greedy: { used: 600 },
+      greediest: { used: 700 },
+    };
+    expect(evictionsOf(users, { isMeasured: false })).toEqual(['greediest']);
+    const critical = many(3, { used: 1250, priority: system });
+    expect(evictionsOf({ ...critical, small }, { isMeasured: false })).toEqual([]);
+  });
+
+  it("reads the pod's own request, and does not add those of init containers", () => {
+    const resources = (memory) => ({ requests: { memory } });
+    const initContainers = [{ name: 'init', image: 'i', resources: resources('300') }];
+    const bytesOf = (spec) =>
+      requestedBytes(
+        podOf({ spec: { containers: [{ name: 'a', resources: resources('200') }], ...spec } }),
+        'memory',
+      );
+    expect([bytesOf({ initContainers }), bytesOf({ resources: resources('900') })]).toEqual([300, 900]);
+  });
 });
 
 describe('eviction', () => {
-  it('ranks pods by usage above requests, then by priority, then by the size of the excess', () => {
-    const ranked = rankForEviction(
-      [
-        consumer('modest', 10, '100'),
-        consumer('important', 900, '100', 10),
-        consumer('greedy', 500, '100'),
-        consumer('greediest', 600, '100'),
-        consumer('unimportant', 10, '100', -1),
-      ],
-      'memory',
-    );
-    expect(ranked.map(({ pod }) => pod.metadata.name)).toEqual([
-      'greediest',
-      'greedy',
-      'important',
-      'unimportant',
-      'modest',
-    ]);
-  });
-
   it('detects crossed thresholds given as quantities and as percentages', () => {
     const machine = { cpuUsageNanos: 0, memoryTotalBytes: 1000, memoryAvailableBytes: 90 };
     const diskSpace = { totalBytes: 1000, freeBytes: 100, totalFiles: 1000, freeFiles: 49 };
     const thresholds = { ...defaultEvictionThresholds, 'memory.available': '80' };
     const namesOf = (processes: MachineUsage['processes']) =>
-      shortagesOf(thresholds, { ...machine, ...(processes && { processes }) }, diskSpace).map(
-        ({ signal, threshold, available }) => `${signal} ${available} < ${threshold}`,
-      );
+      readingsOf(thresholds, { ...machine, ...(processes && { processes }) }, diskSpace)
+        .filter(isShort)
+        .map(({ signal, threshold, available }) => `${signal} ${available} < ${threshold}`);
     expect(namesOf(undefined)).toEqual(['nodefs.inodesFree 49 < 50']);
     expect(namesOf({ running: 951, max: 1000 })).toContain('pid.available 49 < 50');
     expect(namesOf({ running: 950, max: 1000 })).toHaveLength(1);
@@ -60,7 +144,9 @@ describe('eviction', () => {
   it('applies the PID threshold to the common limit of all pods', () => {
     const disk = { totalBytes: 1, freeBytes: 1, totalFiles: 0, freeFiles: 0 };
     const shortages = (available) =>
-      shortagesOf(defaultEvictionThresholds, undefined, disk, undefined, { total: 1000, available });
+      readingsOf(defaultEvictionThresholds, undefined, disk, undefined, { total: 1000, available }).filter(
+        isShort,
+      );
     expect([shortages(50), shortages(49)]).toMatchObject([[], [{ signal: 'pid.available' }]]);
   });
 
@@ -106,36 +192,71 @@ describe('eviction', () => {
 });
 
 describe('a guarded disk', () => {
-  const use = (name, used, more = {}) => ({ pod: podOf({ metadata: { name } }), used, grown: 0, ...more });
-  const volume = (name, used, more = {}) => use(name, used, { claimed: 1000, ...more });
-  const requesting = podOf({ container: { resources: { requests: { 'ephemeral-storage': '9000' } } } });
+  it('removes unused images, then dead containers, and then reports that no pod is at fault', () => {
+    const images = new Map(['unused', 'host'].map((id) => [id, { id, tags: [], digests: [], sizeBytes: 1 }]));
+    const space = { totalBytes: 4e9, freeBytes: 3e9, totalFiles: 0, freeFiles: 0 };
+    const { prototype: runtime } = EmbeddedRuntime;
+    vi.spyOn(runtime, 'listImages').mockImplementation(async () => [...images.values()]);
+    vi.spyOn(runtime, 'imageFsInfo').mockResolvedValue({ path: '/images', usedBytes: 0 });
+    vi.spyOn(runtime, 'removeImage').mockImplementation(async (id) => {
+      images.delete(id);
+      space.freeBytes += 3e8;
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+    const lastingErrors = new LastingErrors({ monotonicMillis: () => 0 });
+    const prepare = (world) => {
+      vi.spyOn(world.platform.files, 'space').mockImplementation(async () => ({ ...space }));
+      return { ...world, platform: { ...world.platform, lastingErrors } };
+    };
+    return withSimulatedKubelet(
+      async ({ world, api, apply, status, container, until }) => {
+        const { clock, disk } = world.platform;
+        const sandboxes = () => disk.list(`${world.directory}/pods`);
+        apply('small', { does: 'run' });
+        apply('done', { does: 'exit', code: 0 }, { spec: { restartPolicy: 'Never' } });
+        await until('both', () => status('done')?.phase === 'Succeeded' && container('small')?.ready);
+        const [before, ended] = [await sandboxes(), container('done')];
+        const pressure = () =>
+          api.get('nodes', 'node-1').status.conditions.find(({ type }) => type === 'DiskPressure').status;
 
-  it.each([
-    [
-      'the volume furthest above its claim',
-      0,
-      [volume('a', 3000), volume('b', 9000)],
-      [use('c', 50_000)],
-      'b',
-    ],
-    ['ephemeral storage after that', 0, [volume('a', 1000)], [use('b', 500), use('c', 9000)], 'c'],
-    ['no pod with a negligible excess', 0, [volume('a', 1050)], [use('b', 50)], undefined],
-    ['no pod within its request', 0, [], [use('a', 9000, { pod: requesting })], undefined],
-    ['no pod for what stopped pods hold', 80_000, [volume('a', 3000)], [use('b', 5000)], undefined],
-    ['a pod that still grows', 80_000, [volume('a', 3000)], [use('b', 5000, { grown: 500 })], 'b'],
-    ['a pod that would cause the pressure alone', 40_000, [volume('a', 40_000)], [], 'a'],
-  ])('chooses %s', (_, stoppedExcess, volumes, ephemeral, expected) => {
-    const shortage = { total: 100_000, threshold: 10_000, available: 0, stoppedExcess };
-    const chosen = chooseDiskUser(shortage, volumes, ephemeral);
-    expect((chosen?.volume ?? chosen?.ephemeral)?.pod.metadata.name).toBe(expected);
+        space.freeBytes = 3.3e8;
+        await clock.sleep(3000);
+        expect([[...images.keys()], await sandboxes(), pressure()]).toEqual([['host'], before, 'False']);
+
+        space.freeBytes = 3.3e8;
+        await clock.sleep(5000);
+        expect([(await sandboxes()).length, pressure()]).toEqual([before.length / 2, 'True']);
+        expect([status('small').phase, status('done').phase, container('done')]).toEqual([
+          'Running',
+          'Succeeded',
+          ended,
+        ]);
+        expect(lastingErrors.list()).toMatchObject([
+          { component: 'node pressure', cause: expect.stringContaining('evicting a pod would not help') },
+        ]);
+        space.freeBytes = 3e9;
+        await until('the end of the report', () => lastingErrors.list().length === 0);
+      },
+      { prepare, guardsDisk: true, eviction: { hard: defaultEvictionThresholds } },
+    );
+  });
+
+  it('lists each of the largest directories without its listed subdirectories', () => {
+    const output = ['500\t/var/log', '90\t/var/a\u001B[2J', '600\t/var', '620\t/', ''].join('\0');
+    expect(largestIn(output).map(({ path, amount }) => `${path} ${amount}`)).toEqual([
+      '/var/log 500',
+      '/var/a?[2J 90',
+      '/ 20',
+      '/var 10',
+    ]);
   });
 
   it.each([
-    ['ephemeral-storage', '10%', { freeBytes: 0 }, { bytes: 9e8, files: 2 }, { freeBytes: 2e8 }],
-    ['inodes', '5%', { freeFiles: 0 }, { bytes: 4e6, files: 9000 }, { freeFiles: 1000 }],
+    ['bytes', { freeBytes: 0 }, { bytes: 9e8, files: 2 }, { freeBytes: 2e8 }],
+    ['inodes', { freeFiles: 0 }, { bytes: 4e6, files: 9000 }, { freeFiles: 1000 }],
   ])(
     'closes a volume that takes the %s, across restarts, until there is room',
-    async (resource, threshold, full, usage, roomy) => {
+    async (_, full, usage, roomy) => {
       const world = await simWorld();
       const space = { totalBytes: 1e9, freeBytes: 9e8, totalFiles: 10_000, freeFiles: 9000, ...full };
       const files = {
@@ -147,49 +268,53 @@ describe('a guarded disk', () => {
       const platform = { disk: world.platform.disk, logger: world.platform.logger, files, lastingErrors };
       const open = () => DiskGuard.open(platform, world.directory, defaultEvictionThresholds);
       const volumes = [{ path: '/volumes/a', claimName: 'data', claimedBytes: 1e8 }];
-      const user = (name, more) => ({
+      const writers = ['a', 'b'].map((name) => ({
         pod: podOf({ metadata: { name } }),
         hasContainers: true,
-        volumes: [],
-        ephemeral: { usedBytes: 5e6, inodesUsed: 50 },
-        ...more,
-      });
-      const [bystander, ...writers] = [user('bystander'), user('a', { volumes }), user('b', { volumes })];
+        volumes,
+      }));
       await world.run(async () => {
         await platform.disk.makeDirectory(world.directory);
         const first = await open();
-        const { pods } = await first.choose(resource, threshold, [bystander, ...writers]);
-        expect(pods).toEqual(writers.map(({ pod }) => pod));
-        await first.publish();
+        const [volume] = await first.measureVolumes(writers);
+        expect(volume.pods).toEqual(writers.map(({ pod }) => pod));
+        await first.close(volume, () => {});
         lastingErrors.clear('disk usage');
 
         const guard = await open();
-        expect(guard.holdFor(volumes)).toContain('the claim data is closed');
+        expect(guard.admit(volumes)).toContain('the claim data is closed');
         expect(lastingErrors.list()).toMatchObject([{ object: 'PersistentVolumeClaim default/data' }]);
         const waiting = { ...writers[0], hasContainers: false };
-        expect((await guard.choose(resource, threshold, [bystander, waiting])).pods).toEqual([]);
+        expect(await guard.measureVolumes([waiting])).toEqual([]);
         for (const [name, amount] of Object.entries(roomy)) space[name] = amount - 1;
-        await guard.refresh();
-        expect([guard.isShort, guard.holdFor(volumes)]).toEqual([false, expect.any(String)]);
+        await guard.refresh([]);
+        expect([guard.isShort, guard.admit(volumes)]).toEqual([false, expect.any(String)]);
         Object.assign(space, roomy);
-        await guard.refresh();
-        expect([guard.holdFor(volumes), lastingErrors.list()]).toEqual([undefined, []]);
+        await guard.refresh([]);
+        expect([guard.admit(volumes), lastingErrors.list()]).toEqual([undefined, []]);
       });
     },
   );
 
   it.each([
-    ['StatefulSet', 'db', 'statefulset db'],
-    ['ReplicaSet', 'web-5d8', 'deployment web'],
-    ['ReplicaSet', 'web', 'replicaset web'],
-    ['Job', 'a; reboot', 'pod one'],
-    ['Node', 'h1', 'pod one'],
-  ])('names the command that ends a pod of the %s %s', (kind, name, expected) => {
+    [
+      'StatefulSet',
+      'db',
+      'statefulset db',
+      '"replicas":0,"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}',
+    ],
+    ['ReplicaSet', 'web-5d8', 'deployment web', '"replicas":0'],
+    ['ReplicaSet', 'web', 'replicaset web', '"replicas":0'],
+    ['Job', 'a; reboot', 'pod one', '"activeDeadlineSeconds":1'],
+    ['Node', 'h1', 'pod one', '"activeDeadlineSeconds":1'],
+  ])('names the command that stops a pod of the %s %s', (kind, name, object, spec) => {
     const metadata = {
       name: 'one',
       labels: { 'pod-template-hash': '5d8' },
       ownerReferences: [{ kind, name, controller: true }],
     };
-    expect(deleteWorkloadCommand(podOf({ metadata }))).toBe(`kubectl delete ${expected} -n default`);
+    expect(stopWorkloadCommand(podOf({ metadata }))).toBe(
+      `kubectl patch ${object} -n default -p '{"spec":{${spec}}}'`,
+    );
   });
 });

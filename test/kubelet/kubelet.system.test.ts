@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { isPlannedStop } from '../../src/api/nodes/planned-stop.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
@@ -6,6 +6,7 @@ import type { Lease } from '../../src/api/types/coordination.ts';
 import type { ConfigMap, CoreEvent } from '../../src/api/types/core.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
+import { EmbeddedRuntime } from '../../src/kubelet/runtime/embedded-runtime.ts';
 import { readFileIfExists, writeFileAtomically } from '../../src/kubelet/runtime/files.ts';
 import type { Program } from '../platform/worlds.ts';
 import { getText, isEmpty, withKubelet } from './kubelet-fixture.ts';
@@ -15,6 +16,16 @@ import { osWorld, simWorld } from './worlds.ts';
 import type { RuntimeWorld } from './worlds.ts';
 
 const requesting = (cpu: string) => ({ container: { resources: { requests: { cpu } } } });
+
+/** Makes each running container report 40 % of the machine's memory. */
+function reportLargeContainers(): void {
+  const spy = vi.spyOn(EmbeddedRuntime.prototype, 'containerStats').mockImplementation(async function () {
+    return (await this.listContainers())
+      .filter(({ state }) => state === 'Running')
+      .map(({ id }) => ({ containerId: id, cpuUsageNanos: 0, workingSetBytes: 8e8, atMillis: 0 }));
+  });
+  onTestFinished(() => spy.mockRestore());
+}
 
 let nextPort = 23_310;
 
@@ -405,6 +416,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
     it('evicts pods under memory pressure, and rejects new BestEffort pods', () =>
       inWorld(async ({ api, machine, apply, container, status, until }) => {
         apply('keeper', { does: 'run' }, { spec: { priority: 10 } });
+        reportLargeContainers();
         apply('victim', { does: 'run' });
         await until('both', () => container('keeper')?.state?.running && container('victim')?.state?.running);
         const pressure = () =>
@@ -430,6 +442,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
     it('waits for the grace period of a soft eviction threshold', () =>
       inWorld(async ({ world, machine, apply, container, status, until }) => {
         const { clock } = world.platform;
+        reportLargeContainers();
         apply('victim', { does: 'run' });
         await until('running', () => container('victim')?.state?.running);
         const sinceMillis = clock.monotonicMillis();
@@ -444,6 +457,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         inWorld(
           async ({ world, machine, apply, container, status, until }) => {
             const { clock } = world.platform;
+            reportLargeContainers();
             apply('victim', { does: 'run' });
             await until('running', () => container('victim')?.state?.running);
             const sinceMillis = clock.monotonicMillis();
@@ -465,6 +479,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
       it('evicts no second pod during the first one’s grace period', () =>
         inWorld(async ({ world, machine, apply, container, status, until }) => {
           const names = ['a', 'b'];
+          reportLargeContainers();
           for (const each of names) apply(each, { does: 'ignore-sigterm' });
           await until('running', () => names.every((each) => container(each)?.state?.running));
           machine.memoryAvailableBytes = 200 * 1024 * 1024;

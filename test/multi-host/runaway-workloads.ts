@@ -73,7 +73,7 @@ export function testRunawayWorkloads(names: readonly string[]): void {
     ).toBe('450');
     await create('forker', first.name, ['perl', '-e', script]);
     await poll(status).toMatch(
-      /Pod default\/forker: it uses 22\d of the 225 .*\n.*kubectl delete pod forker -n default/,
+      /Pod default\/forker: it uses 22\d of the 225 .*\n.*kubectl patch pod forker -n default/,
     );
     const { podIP } = (await get(`quiet-${first.name}`)).status;
     const calls = `for i in $(seq 50); do cat </dev/tcp/${podIP}/8080; done`;
@@ -111,8 +111,7 @@ export function testRunawayWorkloads(names: readonly string[]): void {
         volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
       },
     });
-    const remedy =
-      /kubectl delete statefulset filler -n default && kubectl delete pvc data-filler-\d -n default/g;
+    const remedy = /PersistentVolumeClaim default\/data-filler-\d: its pods are stopped.*\n.*enlarge the disk/g;
     await poll(async () => (await status()).match(remedy)?.length).toBe(names.length);
     await poll(() => kubectl('get', 'pods', '-l', 'app=filler', '-o', 'jsonpath={..phase}')).toBe(
       names.map(() => 'Pending').join(' '),
@@ -125,6 +124,7 @@ export function testRunawayWorkloads(names: readonly string[]): void {
     await cluster.startServer(first, ['--agent']);
     await cluster.processOf(first).waitForOutput('kubelet started', 60_000);
     await writer.progress(200, 60_000);
+    await poll(status).toMatch(/evicting a pod would not help; the largest directories are \S+data-filler-0/);
     await poll(async () => (await status()).match(remedy)?.length).toBe(names.length);
     expect((await writer.stop()).lost).toEqual([]);
     await expectBystanders();

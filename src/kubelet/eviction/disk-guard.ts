@@ -4,51 +4,51 @@ import { DiskError } from '../../platform/errors.ts';
 import type { DiskSpace, DiskUsage } from '../../platform/files.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readFileIfExists, writeFileAtomically } from '../runtime/files.ts';
-import type { FilesystemUsage } from '../runtime/runtime.ts';
 import type { VolumeState } from '../volumes/volume.ts';
-import { chooseDiskUser, inodesAsBytes, type VolumeUse } from './disk-users.ts';
 import { formatBytes, type EvictionThresholds } from './eviction.ts';
-import { thresholdAmount } from './signals.ts';
-import { deleteWorkloadCommand } from './workload-command.ts';
+import { isOnSameDisk } from './same-disk.ts';
+import { formatUsage, thresholdAmount } from './signals.ts';
 
 const recordFile = 'overfull-volumes.json';
 /** A volume stays closed to pods until this many times the eviction threshold is free. */
 const reopenFactor = 2;
 /** Under pressure, the loss of this part of the disk triggers a check before the next regular one. */
 const dropShare = 0.01;
-/** Two directories count as being on one disk if their sizes are equal, and their free space differs by less than this. */
-const sameDiskShare = 0.05;
+/** Without pressure, the loss of this part of the disk does so, to separate the growth of successive writers. */
+const roomyDropShare = 0.1;
 
-/** A local volume whose pod was evicted because it exceeded its claim. */
-interface OverfullVolume {
+interface LocalVolume {
   readonly path: string;
   readonly namespace: string;
   readonly claimName: string;
   readonly claimedBytes: number;
-  /** The command that deletes the workload which has filled it. */
-  readonly command: string;
   usage: DiskUsage;
 }
 
-export interface PodDiskUsage {
+export interface MeasuredVolume extends LocalVolume {
+  readonly pods: readonly Pod[];
+  /** The usage when a pod of this kubelet process first set the volume up. */
+  readonly initialUsage: DiskUsage;
+}
+
+export interface PodVolumeStates {
   readonly pod: Pod;
   readonly hasContainers: boolean;
   readonly volumes: readonly VolumeState[];
-  readonly ephemeral: Required<FilesystemUsage>;
 }
 
 /**
- * Finds the pod that fills a real host's disk. Evicting a pod does not free its volumes, so this remembers those that
- * exceed their claims, also across restarts: it reports them, keeps pods off them, and blames no other pod for them.
+ * Measures the local volumes on a real host's disk. Evicting a pod does not free its volumes, so this remembers those
+ * that were filling the disk, also across restarts: it reports them and keeps pods off them.
  */
 export class DiskGuard {
   readonly #platform: Platform;
   readonly #directory: string;
   readonly #thresholds: EvictionThresholds;
   /** By path. It has at most one entry for each volume directory of the node. */
-  readonly #overfull = new Map<string, OverfullVolume>();
-  /** The first measurement under the current pressure, by resource and by volume path or pod UID. */
-  #baselines = new Map<string, number>();
+  readonly #overfull = new Map<string, LocalVolume>();
+  /** The first measurement of each volume that a pod uses, by path. */
+  readonly #initial = new Map<string, Promise<DiskUsage>>();
   #checked: DiskSpace | undefined;
   #saved = '[]';
 
@@ -58,10 +58,10 @@ export class DiskGuard {
     try {
       const bytes = await readFileIfExists(platform.disk, `${directory}/${recordFile}`);
       if (bytes !== undefined) guard.#saved = decodeUtf8(bytes);
-      for (const volume of JSON.parse(guard.#saved) as readonly OverfullVolume[])
+      for (const volume of JSON.parse(guard.#saved) as readonly LocalVolume[])
         guard.#overfull.set(volume.path, volume);
       // The record has no usage, and pods are set up before the first check.
-      await guard.refresh();
+      await guard.refresh([]);
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof SyntaxError)) throw error;
       platform.logger.warn('ignoring the unreadable record of overfull volumes', { file: recordFile });
@@ -80,111 +80,81 @@ export class DiskGuard {
     return this.#checked !== undefined && this.#isBelow(this.#checked, 1);
   }
 
-  /** Reports whether the disk has crossed a threshold since the last `refresh`, or keeps filling beyond it. */
+  /** Reports whether the disk has crossed a threshold since the last `refresh`, or is filling up quickly. */
   async needsCheck(): Promise<boolean> {
     const now = await this.#platform.files.space(this.#directory);
-    const before = this.#checked;
-    if (!this.#isBelow(now, 1)) return false;
+    const [before, isShort] = [this.#checked ?? now, this.#isBelow(now, 1)];
+    const share = isShort ? dropShare : roomyDropShare;
     return (
-      before === undefined ||
-      !this.#isBelow(before, 1) ||
-      before.freeBytes - now.freeBytes > now.totalBytes * dropShare ||
-      before.freeFiles - now.freeFiles > now.totalFiles * dropShare
+      (isShort && !this.isShort) ||
+      before.freeBytes - now.freeBytes > now.totalBytes * share ||
+      before.freeFiles - now.freeFiles > now.totalFiles * share
     );
   }
 
-  /** Forgets the volumes that are gone, fit their claims or no longer matter, and reports the others. */
-  async refresh(): Promise<void> {
+  /**
+   * Reopens all volumes if the disk has room, and one that fits its claim once the shortage is over. `inUse` has the
+   * volumes of all pods.
+   */
+  async refresh(inUse: readonly VolumeState[]): Promise<void> {
+    const paths = new Set(inUse.map(({ path }) => path));
+    for (const path of this.#initial.keys()) if (!paths.has(path)) this.#initial.delete(path);
     const space = await this.#platform.files.space(this.#directory);
     this.#checked = space;
-    if (!this.#isBelow(space, 1)) this.#baselines.clear();
     if (!this.#isBelow(space, reopenFactor)) this.#overfull.clear();
     for (const volume of this.#overfull.values()) {
       volume.usage = await this.#measure(volume.path);
-      const inodeBytes = space.totalFiles === 0 ? 0 : inodesAsBytes(volume.usage.files, space);
-      if (Math.max(volume.usage.bytes, inodeBytes) <= volume.claimedBytes) this.#overfull.delete(volume.path);
+      const inodeBytes =
+        space.totalFiles === 0 ? 0 : (volume.usage.files / space.totalFiles) * space.totalBytes;
+      const fits = Math.max(volume.usage.bytes, inodeBytes) <= volume.claimedBytes;
+      if (fits && !this.isShort) this.#overfull.delete(volume.path);
     }
-    await this.publish();
+    await this.#publish();
   }
 
-  /** Returns why no container may start on these volumes, or undefined. */
-  holdFor(volumes: readonly VolumeState[]): string | undefined {
+  /** Call this before a pod's containers start. Returns why none may start on these volumes, or undefined. */
+  admit(volumes: readonly VolumeState[]): string | undefined {
+    for (const { path, claimedBytes } of volumes)
+      if (path !== undefined && claimedBytes !== undefined && !this.#initial.has(path))
+        this.#initial.set(path, this.#measure(path));
     const volume = volumes.map(({ path = '' }) => this.#overfull.get(path)).find(Boolean);
     return volume && `the claim ${volume.claimName} is closed to pods, because ${describe(volume)}`;
   }
 
-  /**
-   * Returns the pods to evict, which are several only if they share a volume, and a sentence about their usage.
-   * `threshold` is the one that is crossed. Call `publish` after the eviction.
-   */
-  async choose(
-    resource: 'ephemeral-storage' | 'inodes',
-    threshold: string,
-    running: readonly PodDiskUsage[],
-  ): Promise<{ readonly pods: readonly Pod[]; readonly usage: string; readonly isVolume: boolean }> {
-    const space = await this.#platform.files.space(this.#directory);
-    const amountOf = ({ bytes, files }: DiskUsage): number =>
-      resource === 'inodes' ? inodesAsBytes(files, space) : bytes;
-    const previous = this.#baselines;
-    const baselines = new Map<string, number>();
-    const useOf = (pod: Pod, name: string, usage: DiskUsage) => {
-      const [key, used] = [`${resource} ${name}`, amountOf(usage)];
-      const baseline = previous.get(key) ?? used;
-      baselines.set(key, baseline);
-      return { pod, used, grown: used - baseline };
-    };
-    const volumes: (VolumeUse & Omit<OverfullVolume, 'command' | 'namespace'>)[] = [];
-    for (const { pod, hasContainers, volumes: states } of running) {
-      for (const { path, claimName, claimedBytes } of states) {
+  async measureVolumes(users: readonly PodVolumeStates[]): Promise<readonly MeasuredVolume[]> {
+    const measured = new Map<string, MeasuredVolume>();
+    for (const { pod, hasContainers, volumes } of users) {
+      for (const { path, claimName, claimedBytes } of volumes) {
         if (path === undefined || claimName === undefined || claimedBytes === undefined) continue;
         // A pod that waits for a closed volume does not write to it.
         if (!hasContainers && this.#overfull.has(path)) continue;
-        const usage = volumes.find((each) => each.path === path)?.usage ?? (await this.#measure(path));
-        volumes.push({
-          ...useOf(pod, path, usage),
-          claimed: claimedBytes,
+        const { pods = [], usage = await this.#measure(path) } = measured.get(path) ?? {};
+        const initialUsage = (await this.#initial.get(path)) ?? usage;
+        const { namespace = '' } = pod.metadata;
+        measured.set(path, {
           path,
+          namespace,
           claimName,
           claimedBytes,
           usage,
+          initialUsage,
+          pods: [...pods, pod],
         });
       }
     }
-    const ephemeral = running.map(({ pod, ephemeral: { usedBytes, inodesUsed } }) =>
-      useOf(pod, pod.metadata.uid, { bytes: usedBytes, files: inodesUsed }),
-    );
-    this.#baselines = baselines;
-    const excesses = Array.from(this.#overfull.values(), (each) => amountOf(each.usage) - each.claimedBytes);
-    const shortage = {
-      total: space.totalBytes,
-      threshold: amountOf({
-        bytes: thresholdAmount(threshold, space.totalBytes),
-        files: thresholdAmount(threshold, space.totalFiles),
-      }),
-      available: amountOf({ bytes: space.freeBytes, files: space.freeFiles }),
-      stoppedExcess: excesses.reduce((sum, excess) => sum + Math.max(0, excess), 0),
-    };
-    const chosen = chooseDiskUser(shortage, volumes, ephemeral);
-    if (chosen === undefined) return { pods: [], usage: '', isVolume: false };
-    if ('ephemeral' in chosen) {
-      const { pod } = chosen.ephemeral;
-      const { usedBytes = 0, inodesUsed } = running.find((each) => each.pod === pod)?.ephemeral ?? {};
-      const used = resource === 'inodes' ? `${inodesUsed} inodes` : formatBytes(usedBytes);
-      return { pods: [pod], usage: `The pod was using ${used}.`, isVolume: false };
-    }
-    const { pod, path, claimName, claimedBytes, usage } = chosen.volume;
-    const { namespace = '' } = pod.metadata;
-    const volume = { path, namespace, claimName, claimedBytes, usage, command: deleteWorkloadCommand(pod) };
-    this.#overfull.set(path, volume);
-    return {
-      pods: volumes.filter((each) => each.path === path).map((each) => each.pod),
-      usage: `The claim ${claimName} is too small: ${describe(volume)}.`,
-      isVolume: true,
-    };
+    return [...measured.values()];
+  }
+
+  /** Closes a volume to pods, and calls `evict` with the reason before it writes the record. */
+  async close(measured: MeasuredVolume, evict: (reason: string) => void): Promise<void> {
+    const { pods: _pods, initialUsage: _initialUsage, ...volume } = measured;
+    this.#overfull.set(volume.path, volume);
+    evict(`The claim ${volume.claimName} is closed, because ${describe(volume)}.`);
+    await this.#publish();
   }
 
   /** Reports and persists the overfull volumes. A failed write is repeated by the next call. */
-  async publish(): Promise<void> {
+  async #publish(): Promise<void> {
     const { disk, lastingErrors, logger } = this.#platform;
     const volumes = [...this.#overfull.values()];
     lastingErrors?.replace(
@@ -192,7 +162,7 @@ export class DiskGuard {
       volumes.map((volume) => ({
         object: `PersistentVolumeClaim ${volume.namespace}/${volume.claimName}`,
         cause: `its pods are stopped, because ${describe(volume)}`,
-        remedy: `to delete the workload and its data, run \`${volume.command} && kubectl delete pvc ${volume.claimName} -n ${volume.namespace}\`; to keep them, remove files from ${volume.path} or enlarge the disk`,
+        remedy: `enlarge the disk, or move data from ${volume.path} or other directories to another disk; the pods start again once there is room`,
         isImmediate: true,
       })),
     );
@@ -220,11 +190,8 @@ export class DiskGuard {
   async #measure(path: string): Promise<DiskUsage> {
     const { files } = this.#platform;
     try {
-      const [own, node] = await Promise.all([files.space(path), files.space(this.#directory)]);
-      const isShared =
-        own.totalBytes === node.totalBytes &&
-        Math.abs(own.freeBytes - node.freeBytes) < node.totalBytes * sameDiskShare;
-      if (isShared) return await files.usage(await files.resolve(path));
+      if (await isOnSameDisk(files, path, this.#directory))
+        return await files.usage(await files.resolve(path));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
     }
@@ -232,7 +199,7 @@ export class DiskGuard {
   }
 }
 
-function describe({ usage, claimedBytes }: OverfullVolume): string {
-  const used = `${formatBytes(Math.ceil(usage.bytes / 2 ** 20) * 2 ** 20)} in ${usage.files} files`;
-  return `its volume holds ${used}, which exceeds its size of ${formatBytes(claimedBytes)}, and the node's disk is nearly full`;
+function describe({ usage, claimedBytes }: LocalVolume): string {
+  const used = `${formatUsage('ephemeral-storage', usage.bytes)} in ${usage.files} files`;
+  return `its volume of ${formatBytes(claimedBytes)} has grown to ${used}, and the node's disk is nearly full`;
 }

@@ -14,6 +14,8 @@ import { formatQuantity } from '../../api/formats/quantity.ts';
  * - E2: Static pods and pods with system priorities are never evicted.
  * - E3: A pressure condition is reported until `pressureMillis` after the pressure ends, so that pods are not
  *   scheduled back immediately.
+ * - E4: A pod is evicted only if that frees a real part of the shortage or ends its growth (ranking.ts), and only after
+ *   unused images and dead containers have been removed.
  */
 
 export const evictionSignals = [

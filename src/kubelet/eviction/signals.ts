@@ -1,7 +1,7 @@
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { DiskSpace } from '../../platform/files.ts';
 import type { MachineUsage } from '../node/usage.ts';
-import { formatBytes } from './eviction.ts';
+import { evictionSignals, formatBytes } from './eviction.ts';
 import type { EvictionSignal, EvictionThresholds, Pressure } from './eviction.ts';
 
 /** The total and available amounts of a resource. */
@@ -10,17 +10,18 @@ export interface Measure {
   readonly available: number;
 }
 
-/** A crossed eviction threshold. */
-export interface Shortage {
+/** A measured signal and its threshold. */
+export interface Reading extends Measure {
   readonly signal: EvictionSignal;
+  /** Whether the total is that of the machine, or the common limit of all pods. */
+  readonly scope: 'machine' | 'pods';
   readonly pressure: Pressure;
   /** The resource name used in eviction messages. */
   readonly resource: 'memory' | 'ephemeral-storage' | 'inodes' | 'pids';
-  readonly threshold: string;
-  readonly available: string;
+  readonly threshold: number;
 }
 
-const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 'resource'>>> = {
+const resources: Readonly<Record<EvictionSignal, Pick<Reading, 'pressure' | 'resource'>>> = {
   'memory.available': { pressure: 'memory', resource: 'memory' },
   'nodefs.available': { pressure: 'disk', resource: 'ephemeral-storage' },
   'nodefs.inodesFree': { pressure: 'disk', resource: 'inodes' },
@@ -28,17 +29,17 @@ const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 're
 };
 
 /**
- * Returns the thresholds that are crossed. Signals without a measurement are ignored. The thresholds for memory and
- * PIDs apply to the machine and to the common limits of all pods, `podsMemory` and `podsPids`.
+ * Returns a reading for each signal that has a threshold and a measurement. The thresholds for memory and PIDs apply to
+ * the machine and to the common limits of all pods, `podsMemory` and `podsPids`.
  */
-export function shortagesOf(
+export function readingsOf(
   thresholds: EvictionThresholds,
   machine: MachineUsage | undefined,
   diskSpace: DiskSpace,
   podsMemory?: Measure,
   podsPids?: Measure,
-): readonly Shortage[] {
-  const measures: Readonly<Record<EvictionSignal, Measure | undefined>> = {
+): readonly Reading[] {
+  const ofMachine: Readonly<Record<EvictionSignal, Measure | undefined>> = {
     'memory.available': machine && {
       total: machine.memoryTotalBytes,
       available: machine.memoryAvailableBytes,
@@ -50,25 +51,31 @@ export function shortagesOf(
       available: machine.processes.max - machine.processes.running,
     },
   };
-  const ofPods: Partial<typeof measures> = { 'memory.available': podsMemory, 'pid.available': podsPids };
-  return (Object.keys(resources) as EvictionSignal[]).flatMap((signal) => {
-    const threshold = thresholds[signal];
-    if (threshold === undefined) return [];
-    const measure = [measures[signal], ofPods[signal]].find(
-      (each) => each !== undefined && each.available < thresholdAmount(threshold, each.total),
-    );
-    if (measure === undefined) return [];
-    const minimum = thresholdAmount(threshold, measure.total);
-    const { resource } = resources[signal];
-    const text = (amount: number): string =>
-      resource === 'inodes' || resource === 'pids' ? String(Math.round(amount)) : formatBytes(amount);
-    return {
-      signal,
-      ...resources[signal],
-      threshold: text(minimum),
-      available: text(measure.available),
-    };
-  });
+  const ofPods: Partial<typeof ofMachine> = { 'memory.available': podsMemory, 'pid.available': podsPids };
+  return evictionSignals.flatMap((signal) =>
+    (['machine', 'pods'] as const).flatMap((scope) => {
+      const [text, measure] = [thresholds[signal], (scope === 'pods' ? ofPods : ofMachine)[signal]];
+      if (text === undefined || measure === undefined || measure.total === Infinity) return [];
+      const threshold = thresholdAmount(text, measure.total);
+      return threshold === 0 ? [] : [{ signal, scope, ...resources[signal], ...measure, threshold }];
+    }),
+  );
+}
+
+export function isShort({ available, threshold }: Reading): boolean {
+  return available < threshold;
+}
+
+/** Formats an amount of a resource as Kubernetes does in eviction messages. */
+export function formatAmount(resource: Reading['resource'], amount: number): string {
+  return resource === 'inodes' || resource === 'pids' ? String(Math.round(amount)) : formatBytes(amount);
+}
+
+/** Formats a usage for the operator: with its unit, and rounded up to whole MiB if it is larger than one. */
+export function formatUsage(resource: Reading['resource'], amount: number): string {
+  if (resource === 'inodes' || resource === 'pids')
+    return `${Math.round(amount)} ${resource === 'pids' ? 'processes' : 'inodes'}`;
+  return formatBytes(amount > 2 ** 20 ? Math.ceil(amount / 2 ** 20) * 2 ** 20 : amount);
 }
 
 /** Converts a threshold such as `100Mi`, or `10%` of `total`, to a number. */

@@ -1,6 +1,10 @@
+import { allContainers } from '../../api/pods/all-containers.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { isOnSameDisk } from '../eviction/same-disk.ts';
 import { containFailure } from '../failures.ts';
+import { parseReference } from '../runtime/images/reference.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
 
 /** Above `highPercent` of disk usage, images that were unused for `ageMillisMin` are removed down to `lowPercent`. */
@@ -28,6 +32,8 @@ export class ImageCollector {
   readonly #volumeImages: () => Promise<readonly string[]>;
   /** The monotonic time at which each image was last used or first seen, by image ID. */
   readonly #usedAtMillis = new Map<string, number>();
+  /** The directory of the images. It is cached, because the runtime measures all images when it returns it. */
+  #path: string | undefined;
 
   /** `volumeImages` returns the references of the images that pods use as volumes. */
   constructor(
@@ -67,20 +73,51 @@ export class ImageCollector {
     const { highPercent, lowPercent, ageMillisMin } = this.#policy;
     const imageFs = await this.#runtime.imageFsInfo();
     if (imageFs === undefined) return;
+    this.#path = imageFs.path;
     const unused = await this.#unused();
     const { totalBytes, freeBytes } = await files.space(imageFs.path);
     if (totalBytes - freeBytes <= totalBytes * (highPercent / 100)) return;
     let excessBytes = totalBytes - freeBytes - totalBytes * (lowPercent / 100);
-    for (const { id, tags, sizeBytes } of unused) {
+    for (const image of unused) {
       if (excessBytes <= 0) return;
-      if (clock.monotonicMillis() - (this.#usedAtMillis.get(id) ?? 0) < ageMillisMin) continue;
-      await this.#runtime.removeImage(id);
-      this.#usedAtMillis.delete(id);
-      excessBytes -= sizeBytes;
-      logger.info('removed unused image to free disk space', { image: tags[0] ?? id, sizeBytes });
+      if (clock.monotonicMillis() - (this.#usedAtMillis.get(image.id) ?? 0) < ageMillisMin) continue;
+      await this.#remove(image);
+      excessBytes -= image.sizeBytes;
     }
     if (excessBytes > 0)
       logger.warn('image disk is nearly full and no more images can be removed', { path: imageFs.path });
+  }
+
+  /**
+   * Removes unused images of any age while `isShort` reports a shortage on the disk of `directory`. It keeps those of
+   * `pods`, whose containers may be about to start.
+   */
+  async reclaim(directory: string, pods: readonly Pod[], isShort: () => Promise<boolean>): Promise<void> {
+    const wanted = new Set(
+      pods.flatMap(({ spec }) =>
+        allContainers(spec).flatMap(({ image }) => [image, parseReference(image)?.name]),
+      ),
+    );
+    const removable = (await this.#unused()).filter(
+      ({ id, tags, digests }) => ![id, ...tags, ...digests].some((name) => wanted.has(name)),
+    );
+    if (removable.length === 0) return;
+    this.#path ??= (await this.#runtime.imageFsInfo())?.path;
+    if (this.#path === undefined || !(await isOnSameDisk(this.#platform.files, this.#path, directory)))
+      return;
+    for (const image of removable) {
+      if (!(await isShort())) return;
+      await this.#remove(image);
+    }
+  }
+
+  async #remove({ id, tags, sizeBytes }: RuntimeImage): Promise<void> {
+    await this.#runtime.removeImage(id);
+    this.#usedAtMillis.delete(id);
+    this.#platform.logger.info('removed unused image to free disk space', {
+      image: tags[0] ?? id,
+      sizeBytes,
+    });
   }
 
   /** Returns the unused images, least recently used first. */

@@ -19,6 +19,8 @@ export interface PodView {
   readonly finished: boolean;
   /** Caps the pod's termination grace period, for evictions and node shutdown. */
   readonly graceMillis?: number | undefined;
+  /** The disk is short, so a finished pod's containers are removed with their logs. */
+  readonly discardsDead?: boolean;
   readonly sandbox: PodSandbox | undefined;
   /** Every attempt of every container in the sandbox, sorted by name and attempt. */
   readonly containers: readonly Attempt[];
@@ -196,7 +198,8 @@ export function planPod(view: PodView): PodPlan {
     // instead, to free disk space.
     const actions: PodAction[] = [...stopAll];
     if (running.length > 0 || sandbox === undefined) return plan(actions);
-    if (isEvictionRecorded(pod)) actions.push({ type: 'removeSandbox' });
+    const freesDisk = view.discardsDead === true || pod.status?.reason === 'Evicted';
+    if (freesDisk && isEndRecorded(pod)) actions.push({ type: 'removeSandbox' });
     else if (sandbox.state === 'Ready') actions.push({ type: 'stopSandbox' });
     return plan(actions);
   }
@@ -250,12 +253,9 @@ export function planPod(view: PodView): PodPlan {
   return plan(actions, { wakeAtMillis });
 }
 
-/**
- * Reports whether the API has the final status of an evicted pod, so that the runtime's records are no longer
- * needed.
- */
-function isEvictionRecorded({ status }: Pod): boolean {
-  if (status?.phase !== 'Failed' || status.reason !== 'Evicted') return false;
+/** Reports whether the API has the pod's final status, so that the runtime's records are no longer needed. */
+export function isEndRecorded({ status }: Pod): boolean {
+  if (status?.phase !== 'Failed' && status?.phase !== 'Succeeded') return false;
   return allContainerStatuses(status).every(({ state }) => state?.running === undefined);
 }
 

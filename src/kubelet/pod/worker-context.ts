@@ -63,6 +63,6 @@ export interface PodWorkerContext {
   readonly filesMayVanish: boolean | undefined;
   readonly memoryRisk: string | undefined;
   readonly usedDirectories: UsedDirectories;
-  readonly diskGuard?: Pick<DiskGuard, 'holdFor' | 'isShort'> | undefined;
+  readonly diskGuard?: Pick<DiskGuard, 'admit' | 'isShort'> | undefined;
   readonly timing: KubeletTiming;
 }

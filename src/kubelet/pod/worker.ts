@@ -1,4 +1,5 @@
 import { parseTime } from '../../api/formats/time.ts';
+import { allContainerStatuses } from '../../api/pods/all-containers.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import type { Container, Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
 import { cleanerTargetOf, directoryCleanedBy } from '../../api/storage/cleaner-pod.ts';
@@ -17,7 +18,7 @@ import { isEvictable } from '../eviction/eviction.ts';
 import { containFailure, isExpectedFailure, problemOf } from '../failures.ts';
 import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { readHostResolver } from '../node/host-resolver.ts';
-import { planPod, replacesImage } from './actions.ts';
+import { isEndRecorded, latestAttempts, planPod, replacesImage } from './actions.ts';
 import type { Attempt, PodAction, PodPlan } from './actions.ts';
 import { checkHostPorts, checkPodSafety, grantOf } from './admission.ts';
 import { PodCgroup, removePodCgroups } from './cgroups.ts';
@@ -88,6 +89,8 @@ export class PodWorker {
   #copyHold: CopyHold | undefined;
   #isKubeletStopping = false;
   #shutdownGraceMillis = Infinity;
+  /** Whether the last sync found dead containers, and whether the next one removes them. */
+  #deadContainers: 'none' | 'kept' | 'discarded' = 'none';
   /** Why the kubelet has failed the pod, and the maximum grace period for stopping it. */
   #failure: (PodFailure & { readonly graceMillis?: number }) | undefined;
 
@@ -202,6 +205,14 @@ export class PodWorker {
     this.#failure = { ...failure, graceMillis };
     this.#events.record('Warning', failure.reason, failure.message);
     this.wake();
+  }
+
+  /** Removes the pod's dead containers and their logs soon, to free disk space. Returns whether this is a new request. */
+  discardDeadContainers(): boolean {
+    if (this.#deadContainers !== 'kept') return false;
+    this.#deadContainers = 'discarded';
+    this.wake();
+    return true;
   }
 
   /** Reports the pod as not ready from now on, and starts no more containers. */
@@ -371,11 +382,13 @@ export class PodWorker {
       const finished = this.#failure !== undefined || isTerminal(this.#status);
       const isRemoving = this.#vanished || this.#isDeleted;
       if (!finished && !isRemoving) await this.#setUpVolumes(now);
+      const discardsDead = await this.#trackDeadContainers(containers);
       const nowMillis = clock.monotonicMillis();
       const plan = planPod({
         pod: this.#pod,
         vanished: this.#vanished,
         finished,
+        discardsDead,
         graceMillis: Math.min(this.#failure?.graceMillis ?? Infinity, this.#shutdownGraceMillis),
         sandbox,
         containers,
@@ -572,7 +585,7 @@ export class PodWorker {
     const missing =
       (await this.#volumes.setUp(this.#pod, (volume) =>
         historyOf(volume, this.#pod, this.#status, containers),
-      )) ?? diskGuard?.holdFor(this.#volumes.statesOf(this.#pod));
+      )) ?? diskGuard?.admit(this.#volumes.statesOf(this.#pod));
     if (layout !== undefined) await layout.sync(this.#pod, this.#volumes.statesOf(this.#pod));
     this.#reportStep('pod volumes', missing);
     if (missing === undefined) return this.#starts.release(volumesHold);
@@ -685,6 +698,26 @@ export class PodWorker {
     } finally {
       creatingSandboxes.delete(this.#pod.metadata.uid);
     }
+  }
+
+  /**
+   * A container is dead once the API has its exit, and it has either a successor or a pod that has ended. Removes the
+   * former if that was requested, and returns whether it was.
+   */
+  async #trackDeadContainers(containers: readonly RuntimeContainer[]): Promise<boolean> {
+    const latest = latestAttempts(containers);
+    const recorded = allContainerStatuses(this.#pod.status).map(
+      ({ lastState }) => lastState?.terminated?.containerID,
+    );
+    const replaced = containers.filter(
+      ({ id, name }) => latest.get(name)?.id !== id && recorded.some((each) => each?.endsWith(`//${id}`)),
+    );
+    const hasDead = replaced.length > 0 || (containers.length > 0 && isEndRecorded(this.#pod));
+    const isRequested = hasDead && this.#deadContainers === 'discarded';
+    if (isRequested) await this.#removeOldAttempts(replaced);
+    else this.#deadContainers = hasDead ? 'kept' : 'none';
+    if (isRequested && !isEndRecorded(this.#pod)) this.#deadContainers = 'none';
+    return isRequested;
   }
 
   /** Removes old attempts. The caller keeps the previous attempt for its log and last state. */

@@ -384,8 +384,8 @@ describe('ephemeral storage', () => {
         apply('a', { does: 'run' }, { container: { name: 'small' } });
         apply('b', { does: 'run' }, { container: { name: 'large' } });
         await until('running', () => container('a')?.ready && container('b')?.ready);
-        const full = { totalBytes: 100, freeBytes: 0, totalFiles: 9, freeFiles: 9 };
-        vi.spyOn(world.platform.files, 'space').mockResolvedValueOnce(full);
+        const full = { totalBytes: 2e6, freeBytes: 0, totalFiles: 9, freeFiles: 9 };
+        vi.spyOn(world.platform.files, 'space').mockResolvedValue(full);
         await until('evicted', () => status('b')?.phase === 'Failed');
         expect(status('b').message).toContain('The pod was using 1Mi.');
         expect(status('a').phase).toBe('Running');

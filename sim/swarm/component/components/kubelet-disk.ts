@@ -11,6 +11,7 @@ import { countSchema, tupleSchema } from '../value-schemas.ts';
 const rules = defineRules('kubelet-disk', {
   'full-volume-stays-closed':
     'After an eviction for an overfull volume, no container starts on it until it fits its claim or the disk has room.',
+  'idle-volume-stays-open': 'A pod is evicted for a volume only if that volume has just grown.',
 });
 
 /** Sizes are in percent of the disk, which is small because the files are real. */
@@ -21,6 +22,8 @@ const claims = ['data-1', 'data-2'];
 const users = [...claims, 'host'];
 /** The time that the kubelet gets to record a closed volume, and to abandon a start that it has begun. */
 const closingMillis = 5000;
+/** The kubelet notices growth at its next check, and then reports the eviction. */
+const idleMillis = 2 * timing.evictionMillis;
 /** The kubelet can act on a measurement whose calls hang, and then keeps the node's condition for a while. */
 const pressureMillis = 120_000 + timing.evictionPressureMillis;
 
@@ -82,12 +85,14 @@ export const kubeletDiskComponent: Component<void> = {
     /** When each claim's volume was closed, and since when it has had a reason to be. */
     const closed = new Map<string, number>();
     const overfullSince = new Map<string, number>();
+    const grownMillis = new Map<string, number>();
     let shortUntilMillis = -Infinity;
     const allowEvictions = (): void => {
       if (world.now < shortUntilMillis)
         for (const { metadata } of api.list(pods)) machine.evictable.add(metadata.uid);
     };
     const use = ([user, percent]: [string, number]): void => {
+      if (percent > used.get(user)!) grownMillis.set(user, world.now);
       used.set(user, percent);
       machine.writeFile(`${pathOf(user)}/file`, 'x'.repeat(percent * percentBytes));
       machine.host.disk.containerSpace = {
@@ -112,6 +117,12 @@ export const kubeletDiskComponent: Component<void> = {
       allowEvictions();
       if (!isEvictedForClaim(object) || before === undefined || isEvictedForClaim(before)) return;
       const claim = claimOf(object);
+      const grownAtMillis = grownMillis.get(claim) ?? -Infinity;
+      run.check(
+        rules['idle-volume-stays-open'],
+        world.now < grownAtMillis + idleMillis || (grownAtMillis >= 0 && !machine.isCalmSince(grownAtMillis - idleMillis)),
+        () => `${object.metadata.name} was evicted for ${claim}, which did not grow`,
+      );
       const sinceMillis = overfullSince.get(claim);
       if (sinceMillis === undefined) return;
       // A fault can delay the status, or lose the record.

@@ -16,6 +16,8 @@ import type { Program } from '../../../engine/core/programs.ts';
 import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
 
+/** Each container reports so much memory that its eviction helps in any shortage. */
+const containerMemoryBytes = 8e9;
 export const nodeName = 'node';
 export const address = { host: '127.0.0.1', port: 10_250 };
 const healthService = {
@@ -134,6 +136,7 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
         const exit = (code: number, millis = 0) =>
           self.platform.clock.setTimer(millis, () => resolve((attempt.exitCode = code)));
         attempt.exit = exit;
+        self.use({ cores: 0, memoryBytes: containerMemoryBytes });
         self.write('stdout', 'started\n');
         const { pod, name, ip: host, port, probes } = attempt;
         const methods = unaryMethodsOf(healthService, {
