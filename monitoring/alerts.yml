@@ -85,7 +85,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The store on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.
-          description: The store rejects writes at its quota. Find the largest resources in apiserver_resource_objects or with drydock status, and delete objects.
+          description: The store rejects writes at its quota. Find the largest resources in apiserver_resource_objects or with drydock status, and save those that you delete.
 
       - alert: DrydockStoreFull
         expr: drydock_store_nospace_alarm == 1
@@ -93,7 +93,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The store on {{ $labels.instance }} has reached its quota and rejects writes.
-          description: Delete objects, or restart the servers with a larger --etcd-quota-backend-bytes. Writes resume below 90 % of the quota.
+          description: Restart the servers with a larger --etcd-quota-backend-bytes, or save objects and then delete them. Writes resume below 90 % of the quota.
 
       - alert: DrydockSnapshotFailed
         expr: drydock_snapshot_last_attempt_failed == 1

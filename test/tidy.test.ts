@@ -255,6 +255,23 @@ describe('the sources', () => {
   it('have no import cycles', () => {
     expect(findCycles(sources)).toEqual([]);
   });
+
+  it("print no command that deletes a user's data", () => {
+    // These kinds hold no data. A pod is named only on a lost host, whose pods are deleted in any case.
+    const isHarmless = (file: string, kind = '') =>
+      ['node', 'apiservice', 'serviceaccount'].includes(kind) ||
+      // A live benchmark selects its own objects by their label.
+      (kind === 'nodes,priorityclasses,namespaces' && file.endsWith('live/run-live.ts')) ||
+      (kind === 'pod' && file.startsWith('src/host/admin/lost-'));
+    const deletion =
+      /kubectl delete ([^\s`'\\]+)|kubectl [^`\n]*--(?:prune|delete-emptydir-data)|run \\?`rm -\w*r/g;
+    const commands = [...sources].flatMap(([file, text]) =>
+      [...text.replaceAll(/^\s*(?:\/\/|\/?\*).*/gm, '').matchAll(deletion)]
+        .filter(([, kind]) => !isHarmless(file, kind))
+        .map(([command]) => `${file}: ${command}`),
+    );
+    expect(commands).toEqual([]);
+  });
 });
 
 it('every property test awaits fast-check, which otherwise would not fail it', () => {

@@ -99,7 +99,10 @@ describe('the ranking', () => {
   });
 
   it('evicts as many of the pods that together are the cause as it must', () => {
-    expect(evictionsOf({ host: { used: 500 }, small, ...many(50, { rate: 1, max: 64 }) })).toEqual(['p0', 'p1']);
+    expect(evictionsOf({ host: { used: 500 }, small, ...many(50, { rate: 1, max: 64 }) })).toEqual([
+      'p0',
+      'p1',
+    ]);
   });
 
   it('ranks a shortage whose beginning it has not measured by priority, and then by the excess', () => {

@@ -111,7 +111,8 @@ export function testRunawayWorkloads(names: readonly string[]): void {
         volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
       },
     });
-    const remedy = /PersistentVolumeClaim default\/data-filler-\d: its pods are stopped.*\n.*enlarge the disk/g;
+    const remedy =
+      /PersistentVolumeClaim default\/data-filler-\d: its pods are stopped.*\n.*enlarge the disk/g;
     await poll(async () => (await status()).match(remedy)?.length).toBe(names.length);
     await poll(() => kubectl('get', 'pods', '-l', 'app=filler', '-o', 'jsonpath={..phase}')).toBe(
       names.map(() => 'Pending').join(' '),

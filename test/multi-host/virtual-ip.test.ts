@@ -106,7 +106,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     await eventually(() => expect(logs()).toContain('assigning the virtual IP while the store is full'));
     await eventually(async () => expect(await holders()).toHaveLength(1));
     const status = await cluster.run(client, 'status', '--kubeconfig', kubeconfigCopy);
-    expect(status).toMatchObject({ code: 1, stdout: expect.stringMatching(/NOSPACE.*kubectl delete/s) });
+    expect(status).toMatchObject({ code: 1, stdout: expect.stringMatching(/NOSPACE.*save large objects/s) });
     await eventually(() => succeed(kubectl('delete', 'configmaps', '--all', '--wait=false')));
     await eventually(() => succeed(write('--request-timeout=5s')));
     await eventually(async () => expect(await holders()).toHaveLength(1));

@@ -43,7 +43,7 @@ function findRefusal(row: PlanRow, pods: ReadonlyMap<string, PlanPod>): string |
   if (problem !== undefined) return `${problem.pod} cannot move: ${problem.reason}`;
   const [stored] = row.dataAtRisk;
   if (stored !== undefined)
-    return `it removes ${stored.node}, although ${stored.reason}; move or delete that data first, and plan again with ${stored.vouch ? `--vouch ${stored.vouch}` : 'a new dump'}`;
+    return `it removes ${stored.node}, although ${stored.reason}; move that data first, and plan again with ${stored.vouch ? `--vouch ${stored.vouch}` : 'a new dump'}`;
   const swapped = row.steps.flatMap(({ order = [] }) => order).map(({ pod }) => pods.get(pod)!);
   const unbindable = swapped.find(
     ({ object: { spec } }) => spec.resourceClaims?.length || spec.volumes?.some(({ ephemeral }) => ephemeral),

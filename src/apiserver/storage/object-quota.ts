@@ -166,8 +166,7 @@ export class ObjectQuota {
     const { resource, namespace, count, bytes } = this.#findLargest();
     const [place, flag] =
       namespace === '' ? ['', ''] : [` in the namespace ${namespace}`, ` -n ${namespace}`];
-    // With --all, kubectl would read every object into its memory.
-    const command = `kubectl get ${resource}${flag} --no-headers | cut -d' ' -f1 | xargs kubectl delete ${resource}${flag} --wait=false`;
+    const command = `kubectl get ${resource}${flag} -o yaml >saved.yaml`;
     const limit =
       this.#usage().storedBytes / this.options.storedBytes === share
         ? 'restart the servers one at a time with a larger --etcd-quota-backend-bytes'
@@ -176,7 +175,7 @@ export class ObjectQuota {
       component: isFull ? 'full store' : 'store',
       object: 'quota',
       cause: `the objects use ${Math.floor(100 * share)}% of it, and new ones are rejected at 100%; the largest part is ${count} ${resource}${place}, with ${Math.ceil(bytes / 1e6)} MB`,
-      remedy: `stop what creates them, and delete those that you do not need (\`${command}\` deletes all of them), or ${limit}`,
+      remedy: `stop what creates them, and ${limit}; or save them with \`${command}\`, and then delete those that you do not need`,
       isImmediate: true,
     });
   }

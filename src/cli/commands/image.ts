@@ -189,7 +189,7 @@ async function exportImage(
   if (isWithin(realPathOf(build.directory), realPathOf(output))) recordInput(output);
   if (from !== undefined && from !== '-' && isSavedImage(from)) recordInput(from);
   if (!output.endsWith('.tar') && existsSync(output))
-    throw new UserError(`${resolve(output)} already exists: remove it first`);
+    throw new UserError(`${resolve(output)} already exists: move it away, or choose another path`);
   checkOutputs({ flag: '--output', path: resolve(output), createsDirectory: !output.endsWith('.tar') });
   const write = (base?: ImageBase, archives?: ImageBuild['archives']): Promise<void> =>
     withBuiltLayout({ ...build, base, archives }, async (layout) => exportLayout(layout, resolve(output)));

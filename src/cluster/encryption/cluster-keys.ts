@@ -50,7 +50,8 @@ const bootstrappedKey = `${registryPrefix}/namespaces/kube-system`;
 
 /** One server's view of the cluster's keyring. All methods reject with EtcdError. */
 export class ClusterKeys implements EncryptionSource {
-  readonly remedy = 'restore a snapshot, or delete that key with etcdctl through --etcd-socket';
+  readonly remedy =
+    'restore a snapshot, or save that key and then delete it with etcdctl through --etcd-socket';
   /** The store client for the API server, which encrypts and decrypts Secrets. */
   readonly client: EtcdClient;
   rules: EncryptionRules;

@@ -140,7 +140,7 @@ export function joinService(
       if (members.length === 1) {
         return errorResponse(
           409,
-          `cannot remove ${name}, because it is the only server and has all the data: use \`drydock uninstall\``,
+          `cannot remove ${name}, because it is the only server and has all the data: join another server first`,
         );
       }
       const report = await (revocations?.removeServer(member, identity) ?? administration.remove(member.id));

@@ -234,7 +234,7 @@ export class StoredRevocations {
     if (list === undefined || !Array.isArray(removals)) {
       throw new EtcdError(
         'data-loss',
-        `cannot read ${revocationsKey} in the store: upgrade this server, or delete that key with etcdctl through --etcd-socket`,
+        `cannot read ${revocationsKey} in the store: upgrade this server, or save that key and then delete it with etcdctl through --etcd-socket`,
       );
     }
     this.#host.adopt(list);

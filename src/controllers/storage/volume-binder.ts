@@ -231,7 +231,7 @@ class VolumeBinder {
     }
     await this.#writeVolume(volume, 'Released');
     if (policy === 'Recycle') {
-      const message = 'The Recycle policy is not supported: delete the volume, or use another reclaim policy';
+      const message = 'The Recycle policy is not supported: set the reclaim policy of the volume to Retain';
       this.#context.recorder.record(volume, 'Warning', 'VolumeFailedRecycle', message);
     }
   }

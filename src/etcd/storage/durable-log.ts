@@ -104,7 +104,7 @@ export class DurableLog {
     if (!(await Wal.exists(platform.disk, walDirectory))) return undefined;
     if (walDirectory !== defaultWalDirectory(directory) && !(await platform.disk.exists(directory))) {
       throw new DataDirectoryError(
-        `${walDirectory} has a write-ahead log, but the data directory ${directory} is missing: check --data-dir and --wal-dir, or remove the log and ${replaceMemberRemedy}`,
+        `${walDirectory} has a write-ahead log, but the data directory ${directory} is missing: check --data-dir and --wal-dir, or move the log away and ${replaceMemberRemedy}`,
       );
     }
     // A log that a running member is writing to can look damaged.

@@ -202,6 +202,6 @@ async function findOrphanedVolumes(
         `${path} has no PersistentVolume: it is newer than a restored snapshot, or its object was deleted`,
       ),
       remedy:
-        'to use its data, create a PersistentVolume with that path on that node; otherwise move or delete the directory',
+        'to use its data, create a PersistentVolume with that path on that node; otherwise move the directory elsewhere',
     }));
 }

@@ -95,7 +95,7 @@ function* holdProblems(node: Node, { nodes, pods, volumes, attachments }: Cluste
   for (const [affected, lastResort] of [
     [
       replicated,
-      `delete those pods and their claims, so that an application that replicates its data copies it from ${listOf(replicas)}`,
+      `set the reclaim policy of those volumes to Retain, which keeps their data, and then delete those pods and their claims, so that an application that replicates its data copies it from ${listOf(replicas)}`,
     ],
     [pinned.filter((pod) => !replicated.includes(pod)), 'restore the data from a backup into new claims'],
   ] as const) {

@@ -7,7 +7,7 @@ import type { HostReport } from './host-reports.ts';
 /** The servers disarm NOSPACE below this fraction of the quota. */
 const nearlyFullFraction = 0.9;
 const fullStoreRemedy =
-  'delete large objects (kubectl delete configmap NAME), or restart the servers one at a time with a larger --etcd-quota-backend-bytes. Writes resume by themselves below 90 % of the quota';
+  'restart the servers one at a time with a larger --etcd-quota-backend-bytes, or save large objects to files and then delete them. Writes resume by themselves below 90 % of the quota';
 
 export function findMetricProblems(reports: readonly HostReport[]): readonly Finding[] {
   const servers = reports.filter(({ role, metrics }) => role === 'server' && metrics !== undefined);

@@ -110,7 +110,7 @@ function requireUnused(root: string): void {
   const found = findEntry(root, owner === undefined ? [...foreignFiles, ...inUse] : foreignFiles);
   if (found !== undefined)
     throw new UserError(
-      `${found} belongs to another kubelet: uninstall that, remove its files, and restart the agent`,
+      `${found} belongs to another kubelet: uninstall that, move its files away, and restart the agent`,
     );
   if (owner !== undefined && holds('agent', owner)) throw new UserError(`the agent in ${owner} uses ${root}`);
 }

@@ -31,7 +31,8 @@ export function writeTemplate(name: string, kind: TemplateKind, warn: (line: str
   }
   const [template, ...libraries] = filesOf[kind];
   const path = name + extname(template);
-  if (existsSync(path)) throw new UserError(`${path} already exists: choose another name or remove the file`);
+  if (existsSync(path))
+    throw new UserError(`${path} already exists: choose another name, or move the file away`);
   const textOf = (file: string): string =>
     readFileSync(join(packageDirectory, 'examples/policies', file), 'utf8');
   for (const file of libraries.filter(

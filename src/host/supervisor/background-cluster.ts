@@ -104,7 +104,7 @@ export async function createCluster(
   return await withLockWhenFree(namedClustersDirectory(), async () => {
     if (readSavedPlan(dataDirectory) !== undefined) {
       throw new UserError(
-        `the cluster ${basename(dataDirectory)} already exists: start it with \`drydock local start\`, delete it, or choose another name`,
+        `the cluster ${basename(dataDirectory)} already exists: start it with \`drydock local start\`, or choose another name`,
       );
     }
     const others = listNamedClusters().flatMap(readPlanIfValid);

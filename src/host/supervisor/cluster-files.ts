@@ -133,7 +133,7 @@ function rejectMissingServers(dataDirectory: string, { servers }: ClusterPlan): 
   const missing = servers.map(({ name }) => join(dataDirectory, name)).find((path) => !existsSync(path));
   if (missing === undefined) return;
   throw new UserError(
-    `${missing} is missing: put it back, or remove ${dataDirectory} to create a new cluster`,
+    `${missing} is missing: put it back, or move ${dataDirectory} away to create a new cluster`,
   );
 }
 

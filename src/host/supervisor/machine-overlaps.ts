@@ -16,6 +16,6 @@ export function describeOverlaps(
   return rangesOf(definition).flatMap(([key, cidr]) => {
     const found = specific.find(({ prefix }) => overlap(cidr, prefix));
     if (found === undefined) return [];
-    return `Warning: the cluster's range ${cidr} overlaps this machine's ${found.kind} ${found.prefix} on ${found.device}, so pods and nodes cannot reach the addresses that both have. To change the range, delete the cluster, and create it with another ${key} in the file of --config.`;
+    return `Warning: the cluster's range ${cidr} overlaps this machine's ${found.kind} ${found.prefix} on ${found.device}, so pods and nodes cannot reach the addresses that both have. A cluster's range cannot change, so create a second cluster with another ${key} in the file of --config.`;
   });
 }

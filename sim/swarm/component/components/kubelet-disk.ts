@@ -120,7 +120,8 @@ export const kubeletDiskComponent: Component<void> = {
       const grownAtMillis = grownMillis.get(claim) ?? -Infinity;
       run.check(
         rules['idle-volume-stays-open'],
-        world.now < grownAtMillis + idleMillis || (grownAtMillis >= 0 && !machine.isCalmSince(grownAtMillis - idleMillis)),
+        world.now < grownAtMillis + idleMillis ||
+          (grownAtMillis >= 0 && !machine.isCalmSince(grownAtMillis - idleMillis)),
         () => `${object.metadata.name} was evicted for ${claim}, which did not grow`,
       );
       const sinceMillis = overfullSince.get(claim);

@@ -121,7 +121,7 @@ async function attempt(run: CheckRun, what: string, step: () => Promise<void>): 
 
 function requestRemedy(message: string): string {
   if (message.includes('database space exceeded'))
-    return 'the store is full: delete large objects, or raise --etcd-quota-backend-bytes';
+    return 'the store is full: raise --etcd-quota-backend-bytes, or save large objects to files and then delete them';
   if (/webhook|policy/i.test(message)) return 'repair or remove the webhook or policy that this names';
   if (deniedPattern.test(message)) return "use an administrator's kubeconfig";
   return `check that the servers reach each other on TCP port 2380, and see ${logCommand} there`;

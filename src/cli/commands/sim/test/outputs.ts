@@ -54,7 +54,7 @@ export function checkTestOutputs(paths: readonly string[], options: TestOptions)
 export function writeBehaviours(file: string, text: string): void {
   if (hasContent(file) && readConfinedInput(file) !== text)
     throw usageError(
-      `invalid --write-behaviours: it would overwrite ${file}; delete it, or choose another path`,
+      `invalid --write-behaviours: it would overwrite ${file}; move it away, or choose another path`,
     );
   writeTestOutput('--write-behaviours', file, text);
 }
