@@ -255,6 +255,18 @@ describe('preemption', () => {
     const evicted = world.decide().filter((line) => line.includes('evicts'));
     expect(evicted.toSorted()).toEqual(b.map((_, i) => `p evicts b${i}`));
   });
+
+  it('applies a budget with an empty selector to all pods of its namespace', () => {
+    const world = new CoreDriver();
+    const value = { ...budget, selector: {}, disruptedPods: ['b0'] };
+    world.send({ type: 'object', kind: 'disruptionBudgets', name: 'default/all', value });
+    for (const [priority, name] of ['a', 'b'].entries()) {
+      world.node(name, { allocatable: { cpu: '2' } });
+      world.pod(`${name}0`, { ...on(name, priority), requests: { cpu: '2' } });
+    }
+    world.pod('p', { requests: { cpu: '2' }, priority: 100 });
+    expect(world.decide()).toContain('p evicts b0');
+  });
 });
 
 interface Victim {

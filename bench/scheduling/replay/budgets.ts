@@ -99,7 +99,8 @@ export class Budgets {
       if (disruptionsAllowed === budget.reported) continue;
       budget.reported = disruptionsAllowed;
       const { metadata, spec } = budget.object;
-      const value = { selector: spec.selector ?? {}, disruptionsAllowed, disruptedPods: [] };
+      // Only a budget with a selector has members.
+      const value = { selector: spec.selector!, disruptionsAllowed, disruptedPods: [] };
       yield {
         type: 'object',
         kind: 'disruptionBudgets',

@@ -109,7 +109,7 @@ class DeploymentController implements WorkloadController {
     do {
       for (const [revision, set] of this.#sets) {
         const own = byRevision.get(revision) ?? [];
-        if (own.length !== replicasOf(set)) return scaleSet(set, revision, own, goal.nowMillis);
+        if (own.length !== replicasOf(set)) return scaleSet(set, revision, replicas, goal.nowMillis);
         if (own.length === 0 && revision < goal.revision) this.#sets.delete(revision);
         else
           this.#sets.set(revision, {
@@ -149,6 +149,7 @@ class DeploymentController implements WorkloadController {
   }
 
   #setSize(revision: number, replicas: number): void {
+    const { minReadySeconds } = this.#deployment.spec;
     // The controller orders ReplicaSets by their creation.
     const creationTimestamp = formatTime(1000 * revision);
     const metadata = {
@@ -156,7 +157,7 @@ class DeploymentController implements WorkloadController {
       creationTimestamp,
       annotations: sizeAnnotations(this.#deployment),
     };
-    this.#sets.set(revision, { metadata, spec: { replicas } } as ReplicaSet);
+    this.#sets.set(revision, { metadata, spec: { replicas, minReadySeconds } } as ReplicaSet);
   }
 }
 
@@ -166,8 +167,11 @@ function scaleSet<R extends ReplicaState>(
   replicas: readonly R[],
   nowMillis: number,
 ): Step<R> {
-  const byPod = new Map(replicas.map((replica) => [podOf(replica, nowMillis), replica]));
-  const { createCount, deletions } = scale(set, [...byPod.keys()], nowMillis);
+  const own = replicas.filter((replica) => replica.revision === revision);
+  const byPod = new Map(own.map((replica) => [podOf(replica, nowMillis), replica]));
+  const findRelatedNodes = () =>
+    replicas.filter((other) => other.revision !== revision).map(({ node }) => node);
+  const { createCount, deletions } = scale(set, [...byPod.keys()], nowMillis, { findRelatedNodes });
   return {
     create: Array.from({ length: createCount }, () => ({ revision, ordinal: undefined })),
     remove: deletions.map((pod) => byPod.get(pod)!),

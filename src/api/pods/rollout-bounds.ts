@@ -16,6 +16,6 @@ export function boundsOf({ spec }: Deployment): Bounds {
   // If rounding made both 0, the rollout could never progress.
   return {
     maxSurge,
-    maxUnavailable: maxSurge === 0 && maxUnavailable === 0 ? 1 : Math.min(maxUnavailable, replicas),
+    maxUnavailable: Math.min(maxSurge === 0 && maxUnavailable === 0 ? 1 : maxUnavailable, replicas),
   };
 }

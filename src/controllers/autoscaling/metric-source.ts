@@ -1,7 +1,6 @@
-import { mapOf } from '../../api/formats/json.ts';
 import { formatQuantity, mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
 import { isSidecar } from '../../api/pods/all-containers.ts';
-import { amountsOf, podTotals } from '../../api/pods/totals.ts';
+import { amountsOf } from '../../api/pods/totals.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { MetricSpec, MetricTarget, ObjectName } from '../../api/types/autoscaling.ts';
 import { NoMetricsError, type MetricsApis } from './metrics-apis.ts';
@@ -171,7 +170,7 @@ function proposeFromTotal(
   context: MetricContext,
 ): MetricProposal | string {
   if (target.averageValue !== undefined) {
-    const share = Math.ceil(value / Math.max(1, context.statusReplicas));
+    const share = context.statusReplicas === 0 ? 0 : Math.ceil(value / context.statusReplicas);
     const scaleState = { ...context, currentReplicas: context.statusReplicas };
     return {
       replicas: replicasForAverageValue(value, milli(target.averageValue), scaleState),
@@ -192,12 +191,8 @@ function requestOf(
   resource: string,
   containerName: string | undefined,
 ): number | string {
-  if (containerName === undefined && amountsOf(spec, 'requests').size > 0) {
-    const total = podTotals(mapOf(spec), 'requests').get(resource);
-    return total
-      ? quantityMilliValue(total)
-      : `missing pod-level request for ${resource} in Pod ${metadata.name}`;
-  }
+  const podLevel = containerName === undefined ? amountsOf(spec, 'requests').get(resource) : undefined;
+  if (podLevel !== undefined) return quantityMilliValue(podLevel);
   let sum: number | undefined;
   for (const { name, resources } of [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)]) {
     if (containerName !== undefined && name !== containerName) continue;

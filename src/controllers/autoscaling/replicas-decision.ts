@@ -3,7 +3,7 @@ import type { HorizontalPodAutoscaler } from '../../api/types/autoscaling.ts';
 import { parseTime } from '../../api/formats/time.ts';
 import { findSparePods } from '../../api/pods/extra-pods.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import { isPodReady, readyCondition } from '../../api/pods/state.ts';
+import { isPodReady, isPodTerminal, readyCondition } from '../../api/pods/state.ts';
 
 /** Computes the replica count that one metric proposes (replica_calculator.go). Values are in thousandths. */
 
@@ -153,7 +153,7 @@ function usageOf(
 
 function fullUsage(name: string, target: PodsTarget): number {
   if ('averageValue' in target) return target.averageValue;
-  return ((target.requests.get(name) ?? 0) * Math.max(100, target.averageUtilization)) / 100;
+  return Math.trunc(((target.requests.get(name) ?? 0) * Math.max(100, target.averageUtilization)) / 100);
 }
 
 function sumOf(values: Iterable<number>): number {
@@ -166,7 +166,7 @@ interface PodGroups {
   readonly readyCount: number;
   readonly unready: ReadonlySet<string>;
   readonly missing: ReadonlySet<string>;
-  /** Terminating or failed pods, and those for whose replica another pod counts. */
+  /** Terminating or finished pods, and those for whose replica another pod counts. */
   readonly ignored: ReadonlySet<string>;
 }
 
@@ -177,8 +177,7 @@ function groupPods({ samples, isCpu }: PodsMetric, { pods, nowMillis }: ScaleSta
   for (const pod of pods) {
     const { name, deletionTimestamp } = pod.metadata;
     const sample = samples.get(name);
-    if (deletionTimestamp !== undefined || pod.status?.phase === 'Failed' || spare.has(pod))
-      ignored.add(name);
+    if (deletionTimestamp !== undefined || isPodTerminal(pod) || spare.has(pod)) ignored.add(name);
     else if ((pod.status?.phase ?? 'Pending') === 'Pending') unready.add(name);
     else if (sample === undefined) missing.add(name);
     else if (isCpu && isStarting(pod, sample, nowMillis)) unready.add(name);

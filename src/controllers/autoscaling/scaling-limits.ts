@@ -18,6 +18,11 @@ export interface ScalingHistory {
 }
 
 export interface ScalingLimits {
+  /**
+   * Without `spec.behavior`, Kubernetes keeps older rules for scaling up: it follows the highest recommendation of the
+   * window, and each step goes at most to twice the count or to 4.
+   */
+  readonly hasBehavior: boolean;
   readonly up: Required<Omit<ScalingRules, 'tolerance'>>;
   readonly down: Required<Omit<ScalingRules, 'tolerance'>>;
 }
@@ -31,7 +36,11 @@ export function limitsOf({ spec }: HorizontalPodAutoscaler): ScalingLimits {
     stabilizationWindowSeconds: downWindowSecondsDefault.value,
     ...(scaleDown as ScalingRules),
   };
-  return { up: scaleUp as ScalingLimits['up'], down: windowed as ScalingLimits['down'] };
+  return {
+    hasBehavior: spec.behavior !== undefined,
+    up: scaleUp as ScalingLimits['up'],
+    down: windowed as ScalingLimits['down'],
+  };
 }
 
 /** The reason and message of a condition. */
@@ -51,7 +60,7 @@ export interface LimitedReplicas {
  * policy allows over its period.
  */
 export function limitReplicas(
-  { up, down }: ScalingLimits,
+  { hasBehavior, up, down }: ScalingLimits,
   { recommendations, changes }: ScalingHistory,
   {
     current,
@@ -67,11 +76,11 @@ export function limitReplicas(
       .map((each) => each.replicas);
   const lowest = Math.min(desired, ...within(up.stabilizationWindowSeconds));
   const highest = Math.max(desired, ...within(down.stabilizationWindowSeconds));
-  const recommended = current < lowest ? lowest : current > highest ? highest : current;
+  const recommended = hasBehavior ? Math.min(highest, Math.max(lowest, current)) : highest;
   const stabilized =
     recommended === desired
       ? { reason: 'ReadyForNewScale', message: 'recommended size matches current size' }
-      : desired > current
+      : desired > recommended
         ? stabilizationReason('ScaleUpStabilized', 'lower', 'lowest')
         : stabilizationReason('ScaleDownStabilized', 'higher', 'highest');
   const changed = (sign: 1 | -1, periodSeconds: number): number =>
@@ -88,7 +97,8 @@ export function limitReplicas(
         : Math.ceil(replicasAtPeriodStart(policy) * (1 + policy.value / 100)),
     );
     const fastest = up.selectPolicy === 'Min' ? Math.min(...proposals) : Math.max(...proposals);
-    const limit = up.selectPolicy === 'Disabled' ? current : Math.max(current, fastest);
+    const policyLimit = up.selectPolicy === 'Disabled' ? current : Math.max(current, fastest);
+    const limit = hasBehavior ? policyLimit : Math.max(2 * current, 4);
     if (recommended > Math.min(max, limit)) {
       const limited =
         max > limit

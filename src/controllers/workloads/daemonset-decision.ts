@@ -138,7 +138,7 @@ export function nextSteps(
     !isPodTerminating(pod) && millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, nowMillis) === 0;
   const { type = 'RollingUpdate', rollingUpdate = {} } = set.spec.updateStrategy ?? {};
   const eligible = settled + nodes.filter((node) => shouldRunOn(set, node, false)).length;
-  const surge = scaleIntOrPercent(rollingUpdate.maxSurge ?? 0, eligible, Math.ceil);
+  const surge = type === 'OnDelete' ? 0 : scaleIntOrPercent(rollingUpdate.maxSurge ?? 0, eligible, Math.ceil);
   const unavailableMax = scaleIntOrPercent(rollingUpdate.maxUnavailable ?? 1, eligible, Math.ceil);
   /** Nodes whose only daemon pod has an old template. */
   const old: { readonly node: Node; readonly pod: Pod }[] = [];
@@ -156,17 +156,18 @@ export function nextSteps(
       remove.push(...alive);
       continue;
     }
-    if (own.length === 0) create.push(name);
+    // With a surge, a replacement need not wait until its predecessor has stopped.
+    if (own.every((pod) => isPodTerminating(pod) && (surge > 0 || isPodTerminal(pod)))) create.push(name);
     const [newPods, oldPods] = [true, false].map((isNew) =>
-      alive.filter((pod) => (pod.metadata.labels?.[revisionLabel] === hash) === isNew).toSorted(oldestFirst),
+      alive.filter((pod) => (pod.metadata.labels?.[revisionLabel] === hash) === isNew).toSorted(byPrecedence),
     ) as [Pod[], Pod[]];
     remove.push(...newPods.slice(1), ...oldPods.slice(1));
     if (alive.some(isAvailable)) available++;
     else unavailable++;
     if (oldPods[0] === undefined) continue;
     if (newPods[0] === undefined) old.push({ node, pod: oldPods[0] });
-    // The surge pod is available, so the old one can be deleted.
-    else if (isAvailable(newPods[0])) remove.push(oldPods[0]);
+    // The old pod is of no use once the surge pod is available, or while it is not ready itself.
+    else if (isAvailable(newPods[0]) || (surge > 0 && !isPodReady(oldPods[0]))) remove.push(oldPods[0]);
     else surging++;
   }
   // Delete the pods of nodes that no longer exist.
@@ -196,13 +197,12 @@ export function calculateStatus(
   { hash, collisionCount }: { readonly hash: string; readonly collisionCount: number },
   nowMillis: number,
 ): DaemonSetStatus {
-  const byNode = groupByNode(pods.filter((pod) => !isPodTerminating(pod)));
+  const byNode = groupByNode(pods.filter((pod) => !isPodTerminating(pod) || !isPodTerminal(pod)));
   const { generation } = set.metadata;
   let [desired, scheduled, ready, available, updated] = [settled, settled, settled, settled, settled];
   let misscheduled = 0;
   for (const node of nodes) {
-    // If a node has two pods, count the older one.
-    const [pod] = (byNode.get(node.metadata.name) ?? []).toSorted(oldestFirst);
+    const [pod] = (byNode.get(node.metadata.name) ?? []).toSorted(byPrecedence);
     if (!shouldRunOn(set, node, false)) {
       if (pod !== undefined) misscheduled++;
       continue;
@@ -225,6 +225,11 @@ export function calculateStatus(
     numberUnavailable: desired - available,
     ...(collisionCount > 0 && { collisionCount }),
   };
+}
+
+/** Of several pods of one node, a bound pod counts before a pending one, and then the older one. */
+function byPrecedence(a: Pod, b: Pod): number {
+  return Number(a.spec.nodeName === undefined) - Number(b.spec.nodeName === undefined) || oldestFirst(a, b);
 }
 
 function groupByNode(pods: readonly Pod[]): Map<string, Pod[]> {

@@ -1,6 +1,7 @@
 import { parseTime } from '../../api/formats/time.ts';
+import { isSidecar } from '../../api/pods/all-containers.ts';
 import { isPodReady, readyCondition } from '../../api/pods/state.ts';
-import type { Pod } from '../../api/types/pod.ts';
+import type { ContainerStatus, Pod } from '../../api/types/pod.ts';
 import { compareStrings } from '../../base/order.ts';
 
 /** Pods with a lower rank are deleted first. */
@@ -8,20 +9,26 @@ type Rank = (pod: Pod) => number;
 
 /**
  * Returns a comparator that puts first the pods whose deletion loses the least work. `ownRanks` decide between
- * pods that are equally scheduled, running and ready. `nowMillis` is wall time.
+ * pods that are equally scheduled, running and ready. `rankOfAge` can treat similar ages as equal. `nowMillis` is wall time.
  */
 export function byDeletionOrder(
   nowMillis: number,
   ownRanks: readonly Rank[] = [],
+  rankOfAge = (millis: number): number => millis,
 ): (a: Pod, b: Pod) => number {
+  const ageRank = (time: string | undefined): number => {
+    const ageMillis = nowMillis - (parseTime(time ?? '') ?? nowMillis);
+    return ageMillis > 0 ? rankOfAge(ageMillis) : 0;
+  };
   const ranks: readonly Rank[] = [
     (pod) => (pod.spec.nodeName === undefined ? 0 : 1),
     (pod) => phaseRank(pod),
     (pod) => (isPodReady(pod) ? 1 : 0),
     ...ownRanks,
-    (pod) => ageBucket(isPodReady(pod) ? readyCondition(pod)?.lastTransitionTime : undefined, nowMillis),
-    (pod) => -Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount }) => restartCount)),
-    (pod) => ageBucket(pod.metadata.creationTimestamp, nowMillis),
+    (pod) => ageRank(isPodReady(pod) ? readyCondition(pod)?.lastTransitionTime : undefined),
+    (pod) => -restartsOf(pod.status?.containerStatuses),
+    (pod) => -restartsOf(sidecarStatusesOf(pod)),
+    (pod) => ageRank(pod.metadata.creationTimestamp),
   ];
   return (a, b) => {
     for (const rank of ranks) {
@@ -37,9 +44,12 @@ function phaseRank(pod: Pod): number {
   return phase === 'Pending' ? 0 : phase === 'Unknown' ? 1 : 2;
 }
 
-/** Buckets ages by powers of two, so that the youngest pod is not always the one deleted. */
-function ageBucket(time: string | undefined, nowMillis: number): number {
-  const sinceMillis = parseTime(time ?? '');
-  if (sinceMillis === undefined || sinceMillis >= nowMillis) return 0;
-  return Math.floor(Math.log2(nowMillis - sinceMillis));
+function restartsOf(statuses: readonly ContainerStatus[] = []): number {
+  return Math.max(0, ...statuses.map(({ restartCount }) => restartCount));
+}
+
+function sidecarStatusesOf({ spec, status }: Pod): readonly ContainerStatus[] | undefined {
+  return status?.initContainerStatuses?.filter(({ name }) =>
+    spec.initContainers?.some((container) => container.name === name && isSidecar(container)),
+  );
 }

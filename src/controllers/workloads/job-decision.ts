@@ -120,6 +120,8 @@ function isIndexPending(
  */
 function excessPods(job: Job, progress: Progress, nowMillis: number): readonly Pod[] {
   const { completionMode, parallelism = 1, completions = Infinity } = job.spec;
+  // Without `completions`, the first success means that the work is running out, so the other pods may finish theirs.
+  if (completions === Infinity && totalOf(progress.successes) > 0) return [];
   const seen = new Set<number>();
   const isNeeded = (index: number): boolean =>
     isIndexPending(job, progress, index) && seen.size < seen.add(index).size;

@@ -21,6 +21,13 @@ export interface Scaling {
   readonly deletions: readonly Pod[];
 }
 
+/** What decides between pods beyond their own state. */
+interface DeletionHints {
+  readonly isLost?: (pod: Pod) => boolean;
+  /** Returns the node of each active pod of the other ReplicaSets of the same Deployment. */
+  readonly findRelatedNodes?: () => readonly (string | undefined)[];
+}
+
 /**
  * Returns the creations or deletions that bring the active pods to the desired count. `nowMillis` is wall
  * time.
@@ -29,13 +36,13 @@ export function scale(
   owner: ReplicaOwner,
   pods: readonly Pod[],
   nowMillis: number,
-  isLost: (pod: Pod) => boolean = () => false,
+  hints: DeletionHints = {},
 ): Scaling {
   if (owner.metadata.deletionTimestamp !== undefined) return { createCount: 0, deletions: [] };
   const desiredReplicas = owner.spec.replicas ?? 1;
   if (pods.length <= desiredReplicas)
     return { createCount: Math.min(desiredReplicas - pods.length, burstReplicas.value), deletions: [] };
-  const ranked = pods.toSorted(byDeletionRank(pods, nowMillis, isLost));
+  const ranked = pods.toSorted(byDeletionRank(owner, pods, nowMillis, hints));
   return {
     createCount: 0,
     deletions: ranked.slice(0, Math.min(pods.length - desiredReplicas, burstReplicas.value)),
@@ -44,21 +51,24 @@ export function scale(
 
 /** Returns a comparator that sorts pods by deletion preference, with the criteria of ActivePodsWithRanks. */
 function byDeletionRank(
+  { spec: { minReadySeconds = 0 } }: ReplicaOwner,
   pods: readonly Pod[],
   nowMillis: number,
-  isLost: (pod: Pod) => boolean,
+  { isLost, findRelatedNodes }: DeletionHints,
 ): (a: Pod, b: Pod) => number {
   const podsPerNode = new Map<string, number>();
-  for (const { spec } of pods) {
-    if (spec.nodeName !== undefined)
-      podsPerNode.set(spec.nodeName, (podsPerNode.get(spec.nodeName) ?? 0) + 1);
-  }
-  return byDeletionOrder(nowMillis, [
+  for (const node of [...pods.map(({ spec }) => spec.nodeName), ...(findRelatedNodes?.() ?? [])])
+    if (node !== undefined) podsPerNode.set(node, (podsPerNode.get(node) ?? 0) + 1);
+  const ranks: readonly ((pod: Pod) => number)[] = [
+    // A Deployment expects the unavailable pods to go first. Kubernetes lacks this rank, and can exceed maxUnavailable.
+    (pod) => (minReadySeconds > 0 && millisUntilAvailable(pod, minReadySeconds, nowMillis) === 0 ? 1 : 0),
     deletionCost,
-    (pod) => (isLost(pod) ? 0 : 1),
+    (pod) => (isLost?.(pod) === true ? 0 : 1),
     (pod) => (originalUidOf(pod) === undefined ? 1 : 0),
     (pod) => -(podsPerNode.get(pod.spec.nodeName ?? '') ?? 0),
-  ]);
+  ];
+  // Ages count by powers of two, so that the youngest pod is not always the one deleted.
+  return byDeletionOrder(nowMillis, ranks, (millis) => Math.floor(Math.log2(millis)));
 }
 
 function deletionCost(pod: Pod): number {

@@ -16,7 +16,7 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
-import { claimsOf } from '../ownership.ts';
+import { claimsOf, controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { isPodActive, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { forEachParallel, reconcilingController, type Reconcile } from '../reconcile-loop.ts';
@@ -167,6 +167,16 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     return owned.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod)).length;
   }
 
+  #findRelatedNodes(owner: O): readonly (string | undefined)[] {
+    const { namespace = '', uid } = owner.metadata;
+    const parent = controllerOf(owner);
+    if (parent === undefined) return [];
+    return [...this.#pods.owners.inNamespace(namespace)]
+      .filter((other) => other.metadata.uid !== uid && controllerOf(other)?.uid === parent.uid)
+      .flatMap((other) => this.#pods.controlledBy(other).filter(isPodActive))
+      .map(({ spec }) => spec.nodeName);
+  }
+
   async #scale(
     owner: O,
     replicas: readonly Replica[],
@@ -174,7 +184,8 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     const { template } = owner.spec;
     const podsOf = new Map(replicas.map(({ counted, pods }) => [counted, pods]));
     const isLost = (pod: Pod): boolean => this.#extraPods?.isLost(pod) === true;
-    const scaling = scale(owner, [...podsOf.keys()], this.#clock.wallMillis(), isLost);
+    const hints = { isLost, findRelatedNodes: () => this.#findRelatedNodes(owner) };
+    const scaling = scale(owner, [...podsOf.keys()], this.#clock.wallMillis(), hints);
     const { createCount } = scaling;
     const deletions =
       scaling.deletions.length > 0 || owner.metadata.deletionTimestamp !== undefined

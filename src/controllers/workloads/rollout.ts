@@ -146,7 +146,7 @@ export function proportionalSizes(
   const ordered = byAge.toSorted((a, b) => replicasOf(b) - replicasOf(a));
   let added = 0;
   const sizes = ordered.map((set) => {
-    if (toAdd === 0) return replicasOf(set);
+    if (toAdd === added) return replicasOf(set);
     const share = proportionOf(set, deployment, allowed);
     const change = toAdd > 0 ? Math.min(share, toAdd - added) : Math.max(share, toAdd - added);
     added += change;
@@ -158,7 +158,8 @@ export function proportionalSizes(
 
 /** Returns a set's proportional change when the allowed total goes from its recorded value to `allowed`. */
 function proportionOf(set: ReplicaSet, deployment: Deployment, allowed: number): number {
-  const before = intAnnotation(set, maxReplicasAnnotation) ?? deployment.status?.replicas ?? 0;
+  const before = intAnnotation(set, maxReplicasAnnotation) || (deployment.status?.replicas ?? 0);
+  if (allowed === 0) return -replicasOf(set);
   return before === 0 ? 0 : Math.round((replicasOf(set) * allowed) / before) - replicasOf(set);
 }
 

@@ -2,7 +2,13 @@ import { scaleIntOrPercent } from '../../api/formats/int-or-percent.ts';
 import type { OwnerReference } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { StatefulSet, StatefulSetStatus } from '../../api/types/apps.ts';
-import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
+import {
+  isPodActive,
+  isPodReady,
+  isPodTerminal,
+  isPodTerminating,
+  millisUntilAvailable,
+} from '../../api/pods/state.ts';
 import { controllerReference } from '../ownership.ts';
 import { burstReplicas } from './replicaset-decision.ts';
 import { revisionLabel } from './template-hash.ts';
@@ -86,21 +92,19 @@ export function nextSteps(
     if (isOrdered) return { create, remove };
   }
   if (spec.updateStrategy?.type === 'OnDelete') return { create, remove };
-  const maxUnavailable = scaleIntOrPercent(
-    spec.updateStrategy?.rollingUpdate?.maxUnavailable ?? 1,
-    spec.replicas ?? 1,
-    Math.ceil,
-  );
-  let unavailable = 0;
-  for (let ordinal = last; ordinal >= first && unavailable < Math.max(1, maxUnavailable); ordinal--) {
-    const pod = byOrdinal.get(ordinal);
-    const isOld = pod !== undefined && pod.metadata.labels?.[revisionLabel] !== updateRevision;
-    if (isOld && keepsOldTemplate(set, ordinal)) break;
-    if (isOld && !isPodTerminating(pod) && !remove.includes(pod)) {
-      remove.push(pod);
-      unavailable++;
-    } else if (pod === undefined || !isHealthy(pod)) unavailable++;
-  }
+  // As in Kubernetes, the limit and its percentage refer to the pods from the partition on.
+  const { partition = 0, maxUnavailable = 1 } = spec.updateStrategy?.rollingUpdate ?? {};
+  const count = Math.max(0, last - first + 1 - partition);
+  const updatable = [...byOrdinal]
+    .filter(([ordinal]) => ordinal >= first + partition && ordinal <= last)
+    .toSorted(([a], [b]) => b - a)
+    .map(([, pod]) => pod);
+  const healthy = updatable.filter(isHealthy);
+  const unavailableMax = Math.max(1, scaleIntOrPercent(maxUnavailable, count, Math.floor));
+  const isOld = (pod: Pod): boolean => pod.metadata.labels?.[revisionLabel] !== updateRevision;
+  // An unavailable old pod can be replaced without reducing availability.
+  remove.push(...updatable.filter((pod) => isOld(pod) && isPodActive(pod) && !isHealthy(pod)));
+  remove.push(...healthy.filter(isOld).slice(0, Math.max(0, unavailableMax - (count - healthy.length))));
   return { create, remove };
 }
 
@@ -128,13 +132,9 @@ export function calculateStatus(
   const replicas = pods.length;
   const readyReplicas = countOf((pod) => pod.status?.phase === 'Running' && isPodReady(pod));
   const updatedReplicas = countOf(isOf(updateRevision));
-  const isOnDelete = set.spec.updateStrategy?.type === 'OnDelete';
   // Once all pods are updated, the update revision becomes the current one.
   const isComplete =
-    !isOnDelete &&
-    updatedReplicas === replicas &&
-    readyReplicas === replicas &&
-    replicas === (set.spec.replicas ?? 1);
+    updatedReplicas === replicas && readyReplicas === replicas && replicas === (set.spec.replicas ?? 1);
   return {
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     replicas,

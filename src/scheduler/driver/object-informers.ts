@@ -47,11 +47,16 @@ export const objectSources: readonly ObjectSource[] = [
   ),
   sourceOf('owners', resources.replicaSets, ({ spec }) => spec.selector, ownerName('ReplicaSet')),
   sourceOf('owners', resources.statefulSets, ({ spec }) => spec.selector, ownerName('StatefulSet')),
-  sourceOf('disruptionBudgets', resources.podDisruptionBudgets, ({ spec, status }) => ({
-    selector: spec.selector ?? {},
-    disruptionsAllowed: status?.disruptionsAllowed ?? 0,
-    disruptedPods: Object.keys(status?.disruptedPods ?? {}),
-  })),
+  sourceOf(
+    'disruptionBudgets',
+    resources.podDisruptionBudgets,
+    ({ spec, status }) =>
+      spec.selector && {
+        selector: spec.selector,
+        disruptionsAllowed: status?.disruptionsAllowed ?? 0,
+        disruptedPods: Object.keys(status?.disruptedPods ?? {}),
+      },
+  ),
   sourceOf('claims', resources.persistentVolumeClaims, withoutVersion),
   sourceOf('volumes', resources.persistentVolumes, withoutVersion),
   sourceOf('storageClasses', resources.storageClasses, withoutVersion),

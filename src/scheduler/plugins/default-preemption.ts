@@ -193,7 +193,7 @@ function budgetFinderOf(objects: ClusterObjects): BudgetFinder {
     if (budgets === undefined) {
       budgets = (byNamespace.get(shape.namespace) ?? [])
         .map(([, budget]) => budget)
-        .filter((budget) => selects(budget, shape));
+        .filter(({ selector }) => matchesLabelSelector(selector, shape.labels));
       byShape.set(shape, budgets);
     }
     return budgets;
@@ -221,12 +221,6 @@ function splitByBudget(
     (violates ? violating : others).push(pod);
   }
   return { violating, others };
-}
-
-function selects({ selector }: DisruptionBudget, shape: PodShape): boolean {
-  const { matchLabels = {}, matchExpressions = [] } = selector;
-  if (Object.keys(matchLabels).length + matchExpressions.length === 0) return false;
-  return matchesLabelSelector(selector, shape.labels);
 }
 
 /**

@@ -40,7 +40,7 @@ export interface ObjectKinds {
 
 /** The current allowance of a PodDisruptionBudget. */
 export interface DisruptionBudget {
-  /** The budget's selector. An empty selector matches no pods. */
+  /** The budget's selector. An empty selector matches all pods of the namespace. */
   readonly selector: LabelSelector;
   readonly disruptionsAllowed: number;
   /** Names of pods whose disruption has already been counted. */

@@ -139,9 +139,12 @@ it.each([{}, { value: 'NaN' }, { value: '9'.repeat(400) }, { value: 'a', windowS
   },
 );
 
-it('compares the usage with pod-level requests', async () => {
+it('compares the usage with pod-level requests, without the overhead', async () => {
   for (const one of lab.pods())
-    lab.server.put('/api/v1/pods', { ...one, spec: { ...one.spec, resources: { requests: { cpu: '1' } } } });
+    lab.server.put('/api/v1/pods', {
+      ...one,
+      spec: { ...one.spec, overhead: { cpu: '1' }, resources: { requests: { cpu: '1' } } },
+    });
   await lab.advanceSeconds(17);
   expect(storedStatus().currentMetrics).toMatchObject([
     { resource: { current: { averageUtilization: 10 } } },

@@ -44,8 +44,12 @@ function replicasOver(
 
 describe('an autoscaler', () => {
   it('at most doubles or adds four pods every 15 seconds, up to its maximum', () => {
-    expect(replicasOver(1, [50, 50, 50, 50, 50])).toEqual([5, 10, 20, 40, 50]);
-    expect(replicasOver(10, [50, 50], undefined, 15)).toEqual([15, 15]);
+    expect(replicasOver(1, [50, 50, 50, 50, 50], {})).toEqual([5, 10, 20, 40, 50]);
+    expect(replicasOver(10, [50, 50], {}, 15)).toEqual([15, 15]);
+  });
+
+  it('without a behavior, goes to 4 or doubles, towards the highest recent recommendation', () => {
+    expect(replicasOver(1, [20, 2, 2, 2, 2])).toEqual([4, 8, 16, 20, 20]);
   });
 
   it('scales down only after five minutes without a higher recommendation', () => {

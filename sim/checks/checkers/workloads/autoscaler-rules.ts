@@ -41,6 +41,10 @@ function checkStep(autoscaler: HorizontalPodAutoscaler, from: number, to: number
   if (to < minReplicas || to > maxReplicas) return `its bounds are ${minReplicas} and ${maxReplicas}`;
   if (from < minReplicas || from > maxReplicas) return undefined;
   const isUp = to > from;
+  if (isUp && behavior === undefined)
+    return to > Math.max(2 * from, 4)
+      ? 'a step without a behavior goes at most to twice the count or to 4'
+      : undefined;
   const rules = isUp ? behavior?.scaleUp : behavior?.scaleDown;
   if (rules?.selectPolicy === 'Disabled') return 'scaling in that direction is disabled';
   const { sentAtMillis, decidedAfterMillis, clockErrorMillis, guest } = write.request;

@@ -218,7 +218,7 @@ function checkDeletion(
   if (completionMode === 'Indexed' && (isDuplicate || !isIndexOpen(job, index))) return undefined;
   const kept = Math.min(parallelism, completions - succeeded);
   if (active.length > kept)
-    return completionMode === 'Indexed' ? undefined : checkDeletionOrder(pod, active, kept);
+    return completionMode === 'Indexed' ? undefined : checkDeletionOrder(pod, active, kept, false);
   return `is still running, with only ${active.length} active pods and parallelism ${parallelism}`;
 }
 

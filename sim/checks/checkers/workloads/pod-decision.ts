@@ -5,7 +5,7 @@ import type { ResourceRef } from '../../../../src/client/api-client.ts';
 import { pods } from '../../../../src/client/resources.ts';
 import { objectLabel } from '../../../cluster/cluster-state.ts';
 import { selects } from '../cluster/scheduling-rules.ts';
-import { controllerRefOf, controllerUidsOf, isSameObject, isTerminating, selectorOf } from './objects.ts';
+import { controllerUidsOf, isSameObject, isTerminating, selectorOf } from './objects.ts';
 import { unlessAny, type Problem, type Write } from './workload-checker.ts';
 
 const costAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
@@ -51,9 +51,13 @@ export function checkPodWrite<O extends ApiObject>(
 }
 
 /** Checks that at least `kept` other pods have come as far as a deleted one, or cost as much. */
-export function checkDeletionOrder(pod: Pod, active: readonly Pod[], kept: number): Problem {
-  const costOf = (one: Pod): number =>
-    controllerRefOf(one)?.kind === 'Job' ? 0 : Number(one.metadata.annotations?.[costAnnotation]) || 0;
+export function checkDeletionOrder(
+  pod: Pod,
+  active: readonly Pod[],
+  kept: number,
+  hasCosts: boolean,
+): Problem {
+  const costOf = (one: Pod): number => (hasCosts && Number(one.metadata.annotations?.[costAnnotation])) || 0;
   const stageOf = (one: Pod): number =>
     [one.spec.nodeName, one.status?.phase === 'Running', isPodReady(one)].filter(Boolean).length;
   const { length } = active.filter((one) => (stageOf(one) - stageOf(pod) || costOf(one) - costOf(pod)) < 0);

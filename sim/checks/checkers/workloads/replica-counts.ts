@@ -1,4 +1,4 @@
-import { isPodActive } from '../../../../src/api/pods/state.ts';
+import { isPodActive, isPodReady } from '../../../../src/api/pods/state.ts';
 import type { ReplicaSet } from '../../../../src/api/types/apps.ts';
 import type { ReplicationController } from '../../../../src/api/types/core.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
@@ -39,7 +39,10 @@ function checkDeletion(decision: PodDecision<Owner>): Problem {
   if (originalOf(decision.pod, active) ?? active.find((one) => originalOf(one, [decision.pod])))
     return undefined;
   const counted = countedPods(active);
+  // A pod that is ready but not yet available goes before the available ones, whatever its cost.
+  const { pod, owner, view } = decision;
+  const mayBeWaiting = isPodReady(pod) && view.mayBeUnavailable(pod, owner.spec.minReadySeconds);
   return counted.length <= replicas
     ? `has only ${counted.length} active pods for ${replicas} replicas`
-    : checkDeletionOrder(decision.pod, counted, replicas);
+    : checkDeletionOrder(decision.pod, counted, replicas, !mayBeWaiting);
 }

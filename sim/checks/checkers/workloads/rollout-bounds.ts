@@ -191,7 +191,7 @@ function checkRecreate({ view }: Write, old: readonly ReplicaSet[]): Problem {
 }
 
 /** Rollouts, and the clients that wait for them, trust the number of available pods of a workload. */
-function checkReport({ object: set, previous, request, view }: Write): Problem {
+function checkReport({ object: set, previous, view }: Write): Problem {
   const ref = [replicaSets, replicationControllers, statefulSets, daemonSets].find((one) =>
     isKind<ApiObject>(set, one),
   );
@@ -203,8 +203,7 @@ function checkReport({ object: set, previous, request, view }: Write): Problem {
   const { uid } = set.metadata;
   const versions = [set, ...view.versions<ApiObject>(ref, uid)] as ReplicaSet[];
   const minReadySeconds = Math.min(...versions.map(({ spec }) => spec.minReadySeconds ?? 0));
-  // Kubernetes also counts the terminating pods of a DaemonSet.
-  const countsTerminating = ref === statefulSets || (ref === daemonSets && request.guest !== undefined);
+  const countsTerminating = ref === statefulSets || ref === daemonSets;
   // A reconcile reports the pods that it saw before it deleted any.
   return unlessAny(view.dependents(pods, uid, 'batch'), ({ objects }) => {
     const available = objects.filter(

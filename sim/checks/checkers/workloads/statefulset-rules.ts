@@ -103,7 +103,7 @@ function checkDeletion(decision: PodDecision<StatefulSet>): Problem {
 }
 
 function checkUpdate(decision: PodDecision<StatefulSet>, ordinal: number): Problem {
-  const { owner: set, pod, siblings, state } = decision;
+  const { owner: set, pod, siblings, state, view } = decision;
   const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
   if (
     isUpdated(state.history, set, pod) === true &&
@@ -116,17 +116,25 @@ function checkUpdate(decision: PodDecision<StatefulSet>, ordinal: number): Probl
     return `needs it for its ${replicasOf(set)} replicas, and it has the current template`;
   if (type === 'OnDelete') return 'has the OnDelete update strategy';
   if (ordinal < partitionOf(set)) return `has partition ${partitionOf(set)}`;
+  // Replacing an unavailable pod reduces no availability. OrderedReady nevertheless waits for it.
+  if (
+    !isOrdered(set) &&
+    (pod.status?.phase !== 'Running' || view.mayBeUnavailable(pod, set.spec.minReadySeconds))
+  )
+    return undefined;
   const isOutdated = (one: number): boolean =>
     siblings.some(
       (other) => other.metadata.name === nameOf(set, one) && isUpdated(state.history, set, other) === false,
     );
-  // Pods are updated from the highest ordinal down. With the Parallel policy, lower ones are not considered.
-  const blockers = ordinalsOf(set).filter((one) =>
-    one > ordinal
-      ? !mayBeHealthy(decision, one) || isOutdated(one)
-      : one < ordinal && isOrdered(set) && !mayBeHealthy(decision, one),
+  // Pods are updated from the highest ordinal down. Those below the partition count only with OrderedReady.
+  const updatable = ordinalsOf(set).filter((one) => one >= partitionOf(set));
+  const blockers = (isOrdered(set) ? ordinalsOf(set) : updatable).filter(
+    (one) => one !== ordinal && (!mayBeHealthy(decision, one) || (one > ordinal && isOutdated(one))),
   );
-  const maxUnavailable = Math.max(1, resolveCount(rollingUpdate?.maxUnavailable ?? 1, replicasOf(set), 'up'));
+  const maxUnavailable = Math.max(
+    1,
+    resolveCount(rollingUpdate?.maxUnavailable ?? 1, updatable.length, 'down'),
+  );
   if (blockers.length < maxUnavailable) return undefined;
   const names = blockers.map((one) => nameOf(set, one)).join(', ');
   return `must wait for ${names} to be updated and available, because maxUnavailable is ${maxUnavailable}`;
@@ -249,7 +257,7 @@ export function checkClaimHandover({ object: pod, previous, view, state }: Write
 
 export function isUpdateComplete({ spec, status }: StatefulSet): boolean {
   const counts = [status?.replicas, status?.updatedReplicas, status?.readyReplicas];
-  return spec.updateStrategy?.type !== 'OnDelete' && counts.every((count = 0) => count === spec.replicas);
+  return counts.every((count = 0) => count === spec.replicas);
 }
 
 export function checkCurrentRevision({ object: set, previous, view }: Write<StatefulSet>): Problem {

@@ -106,7 +106,9 @@ export const autoscalerComponent = defineReconciler({
             windowMillis +
             periodMillis +
             1000 * Math.max(15, ...policies.map((policy) => policy.periodSeconds));
-          if (wanted === current)
+          // Without a behavior, an autoscaler returns to a higher recommendation until the window has passed.
+          const hasReturned = !one.spec.behavior && (one.status?.desiredReplicas ?? 0) > current;
+          if (wanted === current && !hasReturned)
             yield* statusDiscrepancies(one, { currentReplicas: current, desiredReplicas: current });
           else if (selectPolicy !== 'Disabled')
             yield discrepancy(
@@ -149,6 +151,15 @@ function checkStep(evaluations: readonly Evaluation[], next: Scale): Problem {
   if (wanted === undefined) return 'metrics were missing';
   const sinceMillis = atMillis - 0.99 * rulesOf(autoscaler, to > from).windowMillis;
   const own = evaluations.filter((one) => one.term === term && isSameObject(one.autoscaler, autoscaler));
+  if (to > from && to > wanted && autoscaler.spec.behavior === undefined) {
+    // Kubernetes then follows the highest recent recommendation, which can be the first scale that a leader has read.
+    const windowStartMillis = atMillis - 1.01 * rulesOf(autoscaler, false).windowMillis - periodMillis;
+    const recent = own.filter((one) => one.atMillis >= windowStartMillis);
+    const isRecommended = recent.some(
+      (one) => Math.max(one.wanted ?? 0, one.scale?.spec.replicas ?? 0) >= to,
+    );
+    return isRecommended ? undefined : `from ${from} to ${to}, past all recent recommendations`;
+  }
   // A shorter window in between has discarded older recommendations.
   const start = own.findLastIndex(
     (one) => one.atMillis < sinceMillis || !equalJson(one.autoscaler.spec.behavior, autoscaler.spec.behavior),

@@ -8,7 +8,7 @@ import { formatTime } from '../../../../src/api/formats/time.ts';
 import { parseLabelSelector } from '../../../../src/api/meta/selector.ts';
 import { isApiError } from '../../../../src/api/meta/status.ts';
 import { isPodReady, readyCondition } from '../../../../src/api/pods/state.ts';
-import { podTotals } from '../../../../src/api/pods/totals.ts';
+import { amountsOf } from '../../../../src/api/pods/totals.ts';
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../../../src/api/types/autoscaling.ts';
 import type { Scale } from '../../../../src/api/types/core.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
@@ -157,7 +157,10 @@ function propose(
     ([, group]) => group === 'missing' || (group === 'unready' && first > 1),
   );
   for (const [name] of first === 1 ? [] : assumed)
-    usage.set(name, first > 1 ? 0 : requests.get(name)! * Math.max(1, averageUtilization / 100 || 1));
+    usage.set(
+      name,
+      first > 1 ? 0 : Math.trunc((requests.get(name)! * Math.max(100, averageUtilization || 0)) / 100),
+    );
   const ratio = ratioOf();
   if (isTolerated(ratio) || first > 1 !== ratio > 1) return current;
   if (assumed.length === 0)
@@ -167,7 +170,7 @@ function propose(
 }
 
 function groupOf(pod: Pod, isCpu: boolean, atMillis: number): string {
-  if (isTerminating(pod) || pod.status?.phase === 'Failed') return 'ignored';
+  if (isTerminating(pod) || ['Failed', 'Succeeded'].includes(pod.status?.phase ?? '')) return 'ignored';
   if (pod.status?.phase === 'Pending') return 'unready';
   if (!measured.includes(pod.metadata.name)) return 'missing';
   const [ready, startMillis] = [readyCondition(pod), Date.parse(pod.status?.startTime ?? '')];
@@ -178,8 +181,7 @@ function groupOf(pod: Pod, isCpu: boolean, atMillis: number): string {
 
 function requestOf({ spec }: Pod, { resource, containerResource }: MetricSpec): number {
   const { name } = (resource ?? containerResource)!;
-  const total =
-    resource && mapOf(mapOf(spec)['resources'])['requests'] && podTotals(mapOf(spec), 'requests').get(name);
+  const total = resource && amountsOf(spec, 'requests').get(name);
   const running = [
     ...spec.containers,
     ...(spec.initContainers ?? []).filter((one) => one.restartPolicy === 'Always'),

@@ -48,7 +48,8 @@ function* setDiscrepancies(
     if (!allows(set, node, ['NoExecute']) || isPodTerminal(pod) || isDuplicate)
       problems.push(`has not deleted the pod ${pod.metadata.name}`);
   }
-  const counted = kept.filter((pod) => eligible.includes(nodeOf(pod)));
+  const present = pods.filter((pod) => !isTerminating(pod) || !isPodTerminal(pod));
+  const counted = present.filter((pod) => eligible.includes(nodeOf(pod)));
   const outdated = mayBeBlocked ? undefined : nextToUpdate(set, eligible, isCurrent, snapshot);
   if (outdated !== undefined) problems.push(`has not updated the pod ${outdated.metadata.name}`);
   for (const problem of problems) yield discrepancy(set, problem, afterExpectations(set, snapshot));
@@ -64,7 +65,7 @@ function* setDiscrepancies(
     numberAvailable: snapshot.availableCount(counted, minReadySeconds),
     numberUnavailable: eligible.length - (set.status?.numberAvailable ?? 0),
     numberMisscheduled:
-      new Set([...eligible, ...kept.map(nodeOf).filter((name) => snapshot.nodes.has(name))]).size -
+      new Set([...eligible, ...present.map(nodeOf).filter((name) => snapshot.nodes.has(name))]).size -
       eligible.length,
     updatedNumberScheduled: counted.filter(isCurrent).length,
   });

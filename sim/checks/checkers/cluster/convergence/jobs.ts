@@ -91,7 +91,8 @@ function* sizeDiscrepancies(job: Job, pods: readonly Pod[], snapshot: Snapshot):
   );
   if (job.spec.completionMode === 'Indexed' && indexes.size < active)
     yield discrepancy(job, 'runs an index that it does not need');
-  if (active > needed) yield discrepancy(job, problem);
+  const isDraining = suspend !== true && completions === undefined && succeeded > 0;
+  if (active > needed && !isDraining) yield discrepancy(job, problem);
   if (
     present < needed &&
     (completions !== undefined || succeeded === 0) &&
