@@ -98,14 +98,18 @@ export class ImageCollector {
         allContainers(spec).flatMap(({ image }) => [image, parseReference(image)?.name]),
       ),
     );
-    const removable = (await this.#unused()).filter(
-      ({ id, tags, digests }) => ![id, ...tags, ...digests].some((name) => wanted.has(name)),
-    );
-    if (removable.length === 0) return;
-    this.#path ??= (await this.#runtime.imageFsInfo())?.path;
-    if (this.#path === undefined || !(await isOnSameDisk(this.#platform.files, this.#path, directory)))
-      return;
-    for (const image of removable) {
+    const findRemovable = async (): Promise<readonly RuntimeImage[]> =>
+      (await this.#unused()).filter(
+        ({ id, tags, digests }) => ![id, ...tags, ...digests].some((name) => wanted.has(name)),
+      );
+    const { files } = this.#platform;
+    const mayHelp = async (): Promise<boolean> =>
+      this.#path === undefined || (await isOnSameDisk(files, this.#path, directory));
+    if ((await findRemovable()).length === 0 || !(await mayHelp())) return;
+    // This call also makes the runtime find the images that `drydock image` has pinned since the last one.
+    this.#path = (await this.#runtime.imageFsInfo())?.path;
+    if (this.#path === undefined || !(await mayHelp())) return;
+    for (const image of await findRemovable()) {
       if (!(await isShort())) return;
       await this.#remove(image);
     }

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ImageCollector } from '../../../src/kubelet/node/image-collector.ts';
 import type { Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { running } from '../objects.ts';
+import { podOf, running } from '../objects.ts';
 import { silent } from '../worlds.ts';
 
 it('removes the least recently used images from a full disk, and no more than necessary', async () => {
@@ -46,4 +46,31 @@ it('removes the least recently used images from a full disk, and no more than ne
   [inUse, freeBytes] = [[], 500];
   await collectWith(40, 30);
   expect([...images.keys()]).toEqual(['pinned']);
+});
+
+it.each([
+  ['/images', ['docker.io/library/starting:latest', 'imported', 'last']],
+  ['/other-disk', ['docker.io/library/starting:latest', 'imported', 'first', 'last']],
+])('reclaims only the images in %s that help, and that no pod or user wants', async (path, expected) => {
+  const names = ['docker.io/library/starting:latest', 'imported', 'first', 'last'];
+  const images = new Map(
+    names.map((id) => [id, { id, tags: [id], digests: [], sizeBytes: 1, pinned: false }]),
+  );
+  const runtime = {
+    listContainers: async () => [],
+    listImages: async () => structuredClone([...images.values()]),
+    imageFsInfo: async () => {
+      images.get('imported').pinned = true;
+      return { path, usedBytes: 0 };
+    },
+    removeImage: async (id) => void images.delete(id),
+  };
+  const space = async (directory) => ({
+    totalBytes: directory === '/other-disk' ? 2000 : 1000,
+    freeBytes: 0,
+  });
+  const platform = { clock: { monotonicMillis: () => 0 }, files: { space }, logger: silent };
+  const pods = [podOf({ container: { image: 'starting' } })];
+  await new ImageCollector(platform, runtime).reclaim('/data', pods, async () => images.size > 3);
+  expect([...images.keys()]).toEqual(expected);
 });
