@@ -16,7 +16,10 @@ const components = inSrc(
   'migrations platform raft wal mvcc grpc etcd api apiserver client scheduler controllers kubelet proxy dns ' +
     'network-policy linux streaming',
 );
-const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
+const hostAndBelow = [
+  ...components,
+  ...inSrc('cluster host diagnosis console platform/os kubelet/runtime/cri'),
+];
 
 /** The core layers of sim/, lowest first. */
 const simLayers = 'engine manifests cluster checks scenario search view runner test-control-plane live'
@@ -46,7 +49,8 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/platform/os': inSrc('platform platform/browser'),
   'src/platform/browser': inSrc('platform'),
   'src/page': [],
-  'src/console': inSrc('page scheduler client api platform platform/browser'),
+  'src/diagnosis': inSrc('controllers client api platform'),
+  'src/console': inSrc('page diagnosis client api platform platform/browser'),
   'src/raft': [],
   'src/mvcc': [],
   'src/api': [],

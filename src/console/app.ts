@@ -54,7 +54,7 @@ export class App {
     const changed = (): void => this.#changed();
     document.body.replaceChildren();
     this.#cluster = new Cluster(platform, client, namespace, changed);
-    this.#details = new Details(platform, this.#cluster, this.#select, changed);
+    this.#details = new Details(platform, this.#cluster, this.#select);
     this.#panel = new DetailsPanel(new LogView(platform, openStream, changed), () => this.#select(undefined));
     this.#overview = new Overview(this.#cluster, this.#select);
     const content = element('div', {}, this.#notice, this.#lists);
@@ -101,7 +101,7 @@ export class App {
     const cluster = this.#cluster;
     const view = viewNames.find((name) => hashOf(name) === location.hash) ?? 'Overview';
     for (const [i, tab] of this.#tabs.entries()) tab.ariaCurrent = viewNames[i] === view ? 'page' : null;
-    cluster.mergeNewEvents();
+    cluster.refresh();
     update(this.#summary, renderSummary(cluster.nodes, cluster.pods, cluster.members ?? []));
 
     // The panel comes first, because it changes the width of the map.

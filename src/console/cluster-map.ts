@@ -3,7 +3,7 @@ import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element } from '../page/element.ts';
-import { podStateLabels, podStateOf, podStates, type PodState } from './pod-states.ts';
+import { podStateLabels, podStateOf, podStates, type PodState } from '../diagnosis/pod-states.ts';
 import { cellAt, layOutTiles, type TileLayout } from './tile-layout.ts';
 
 /** The target height of the map. It is exceeded only if the smallest cells do not fit. */

@@ -10,12 +10,20 @@ import type { ApiClient, ResourceRef } from '../client/api-client.ts';
 import * as resources from '../client/resources.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import { onSilentNode, podStateOf, startProblemOf, type ShownPod } from './pod-states.ts';
+import { Causes, timeOf } from '../diagnosis/causes.ts';
+import { podStateOf, type ShownPod } from '../diagnosis/pod-states.ts';
+import { findLostQuorum, quorumLossText, unavailableText } from '../diagnosis/quorum.ts';
 import { PolledValues } from './polled-values.ts';
-import { daemonSetRollout, deploymentRollout, statefulSetRollout, type Rollout } from './rollout.ts';
+import {
+  daemonSetRollout,
+  deploymentRollout,
+  statefulSetRollout,
+  type Rollout,
+} from '../diagnosis/rollout.ts';
 import type { NodeMetrics } from './usage.ts';
 import { WatchedObjects } from './watched-objects.ts';
-import { isNodeLost, isNodeSuspect } from '../api/nodes/node-state.ts';
+import { isPodTerminal } from '../api/pods/state.ts';
+import { claimsOf } from '../api/storage/binding.ts';
 
 /**
  * The poll interval. Without HTTP/2 a page has only six connections, so only nodes, pods and events are
@@ -61,8 +69,10 @@ export class Cluster {
   /** Why the last round of polls failed, if it did. */
   #failure: string | undefined;
   readonly #forbidden = new Set<string>();
-  /** Undefined until they have been loaded. */
-  rollouts: readonly Rollout[] | undefined;
+  #rollouts: readonly Rollout[] | undefined;
+  /** Computed at its first use in each redraw. */
+  #causes: Causes | undefined;
+  /** Undefined while they are unknown. */
   members: readonly StoreMember[] | undefined;
   /** The recent events, newest first. */
   recentEvents: readonly CoreEvent[] = [];
@@ -87,6 +97,8 @@ export class Cluster {
 
   /** Why the view is not being updated, if it is not. */
   get problem(): string | undefined {
+    const lost = this.#failure === undefined ? undefined : findLostQuorum(this.members ?? []);
+    if (lost !== undefined) return `${unavailableText(quorumLossText(lost))} This page is out of date.`;
     return (
       this.#failure ??
       (this.#watched.hasFailed ? 'This page is out of date until it has reconnected.' : undefined)
@@ -103,21 +115,43 @@ export class Cluster {
   }
 
   get pods(): readonly ShownPod[] {
-    const pods = this.#watched.pods.lister.list().map((pod) => this.#withNodeState(pod));
-    if (!pods.some((pod) => podStateOf(pod) === 'starting')) return pods;
-    const warnings = this.#watched.events.lister.list().filter(({ type }) => type === 'Warning');
-    const oldestFirst = warnings.toSorted(newestFirst).toReversed();
-    const latest = new Map(oldestFirst.map((event) => [event.involvedObject.uid, event]));
-    const nowMillis = this.#platform.clock.wallMillis();
-    return pods.map((pod) => {
-      const startProblem = startProblemOf(pod, latest.get(pod.metadata.uid), nowMillis);
-      return startProblem === undefined ? pod : { ...pod, startProblem };
-    });
+    return this.#watched.pods.lister.list().map((pod) => this.#shown(pod));
   }
 
-  #withNodeState(pod: Pod): ShownPod {
-    const node = this.node(pod.spec.nodeName ?? '');
-    return node !== undefined && (isNodeLost(node) || isNodeSuspect(node)) ? onSilentNode(pod) : pod;
+  /** Undefined until they have been loaded. */
+  get rollouts(): readonly Rollout[] | undefined {
+    return this.#rollouts?.map((rollout) => this.causes.explainRollout(rollout));
+  }
+
+  get causes(): Causes {
+    if (this.#causes !== undefined) return this.#causes;
+    const pods = this.#watched.pods.lister.list();
+    const warnings = this.#watched.events.lister.list().filter(({ type }) => type === 'Warning');
+    const awaitsClaim = pods.some((pod) => podStateOf(pod) === 'waiting' && claimsOf(pod).length > 0);
+    const classes = awaitsClaim ? this.list(resources.storageClasses) : undefined;
+    // Without the classes, every claim would seem to name one that does not exist.
+    const hasClasses = classes !== undefined && !this.#forbidden.has(resources.storageClasses.resource);
+    const claims = hasClasses ? this.list(resources.persistentVolumeClaims) : undefined;
+    const evidence = { nodes: this.nodes, pods, warnings, claims: claims ?? [], classes: classes ?? [] };
+    return (this.#causes = new Causes(evidence, this.#platform.clock.wallMillis()));
+  }
+
+  /** Returns an overdue pod with its problem, and one of a silent node without what its last status claims. */
+  #shown(pod: Pod): ShownPod {
+    const { causes } = this;
+    if (causes.isOnSilentNode(pod) && !isPodTerminal(pod)) {
+      const containerStatuses = (pod.status?.containerStatuses ?? []).map((one) => ({
+        ...one,
+        ready: false,
+      }));
+      return {
+        ...pod,
+        status: { ...pod.status, reason: 'Unknown', containerStatuses },
+        startProblem: causes.ofPod(pod),
+      };
+    }
+    const startProblem = causes.ofSlowStart(pod);
+    return startProblem === undefined ? pod : { ...pod, startProblem };
   }
 
   get synced(): boolean {
@@ -126,7 +160,7 @@ export class Cluster {
 
   pod(key: string): Pod | undefined {
     const pod = this.#watched.pods.lister.get(key);
-    return pod && this.#withNodeState(pod);
+    return pod && this.#shown(pod);
   }
 
   node(name: string): Node | undefined {
@@ -168,8 +202,9 @@ export class Cluster {
     return this.#watched.events.lister.list().filter(isAbout).toSorted(newestFirst);
   }
 
-  /** Merges the events that arrived since the last call into `recentEvents`. */
-  mergeNewEvents(): void {
+  /** Brings `causes` and `recentEvents` up to date. Call it before every redraw. */
+  refresh(): void {
+    this.#causes = undefined;
     if (this.#fresh.length === 0) return;
     const uids = new Set(this.#fresh.map(({ metadata }) => metadata.uid));
     const latest = new Map(this.#fresh.map((event) => [event.metadata.uid, event]));
@@ -183,7 +218,7 @@ export class Cluster {
     const { clock } = this.#platform;
     while (!signal.aborted) {
       const timer = clock.setTimer(silentMillisMax, () => this.#fail(outOfDate));
-      const isComplete = await this.#poll();
+      const [isComplete] = await Promise.all([this.#pollRollouts(), this.#pollMembers()]);
       timer.cancel();
       if (isComplete) this.#failure = undefined;
       this.#replaceFailedWatches();
@@ -195,15 +230,14 @@ export class Cluster {
   }
 
   /** Returns whether the server responded to the lists of workloads. */
-  async #poll(): Promise<boolean> {
+  async #pollRollouts(): Promise<boolean> {
     const lists = await Promise.all([
       this.#listRollouts(resources.deployments, deploymentRollout),
       this.#listRollouts(resources.statefulSets, statefulSetRollout),
       this.#listRollouts(resources.daemonSets, daemonSetRollout),
     ]);
     if (!lists.every((list) => list !== undefined)) return false;
-    this.rollouts = lists.flat();
-    this.members = await this.#tryRequest('the store', () => this.#readMembers(), []);
+    this.#rollouts = lists.flat();
     return true;
   }
 
@@ -226,8 +260,11 @@ export class Cluster {
     this.#changed();
   }
 
-  async #readMembers(): Promise<readonly StoreMember[]> {
-    return (await this.client.read('/debug/store/members')) as readonly StoreMember[];
+  /** A server reports the members without a quorum too. */
+  async #pollMembers(): Promise<void> {
+    const request = async () => (await this.client.read('/debug/store/members')) as readonly StoreMember[];
+    this.members = await this.#tryRequest('the store', request, []);
+    this.#changed();
   }
 
   async #listRollouts<T extends ApiObject>(
@@ -275,9 +312,4 @@ export class Cluster {
 function newestFirst(a: CoreEvent, b: CoreEvent): number {
   const [first, second] = [timeOf(a), timeOf(b)];
   return first === second ? 0 : first > second ? -1 : 1;
-}
-
-/** Returns the event's last occurrence in RFC 3339 UTC, which sorts correctly as a string. */
-export function timeOf({ lastTimestamp, metadata }: CoreEvent): string {
-  return lastTimestamp ?? metadata.creationTimestamp;
 }

@@ -4,7 +4,6 @@ import { humanDuration } from '../api/formats/duration.ts';
 import type { JsonMap } from '../api/formats/json.ts';
 import { labelsText } from '../api/kinds/cells.ts';
 import { podCells } from '../api/kinds/pod-cells.ts';
-import { ApiError } from '../api/meta/status.ts';
 import type { ReplicaSet } from '../api/types/apps.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { Node } from '../api/types/node.ts';
@@ -15,11 +14,9 @@ import type { ResourceRef } from '../client/api-client.ts';
 import { keyOf } from '../client/informer.ts';
 import * as resources from '../client/resources.ts';
 import { element, table, type Child } from '../page/element.ts';
-import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { sumRequests, formatRequests } from './resource-requests.ts';
 import type { Cluster } from './cluster.ts';
-import { explainScheduling } from './explanation.ts';
 import {
   bar,
   dot,
@@ -33,8 +30,8 @@ import {
   type Selection,
 } from './panels.ts';
 import { renderContainers, renderServices, renderVolumes } from './pod-details.ts';
-import { podStateOf } from './pod-states.ts';
-import type { Rollout } from './rollout.ts';
+import { needsAttention, podStateOf } from '../diagnosis/pod-states.ts';
+import type { Rollout } from '../diagnosis/rollout.ts';
 import { endpointsByService, isEndpointReady, summarizeService } from './services.ts';
 import { amountOf, meter, usageLabels, usageResources } from './usage.ts';
 import { claimSizeOf, locationOf, podsByClaim } from './volumes.ts';
@@ -55,15 +52,11 @@ export class Details {
   readonly #platform: Platform;
   readonly #cluster: Cluster;
   readonly #select: Select;
-  /** The cached scheduling explanation, keyed by the pod's uid and resourceVersion. */
-  #explanation: { readonly of: string; readonly parts: readonly Child[] } | undefined;
-  readonly #changed: () => void;
 
-  constructor(platform: Platform, cluster: Cluster, select: Select, changed: () => void) {
+  constructor(platform: Platform, cluster: Cluster, select: Select) {
     this.#platform = platform;
     this.#cluster = cluster;
     this.#select = select;
-    this.#changed = changed;
   }
 
   of(selected: Selection): DetailsContent {
@@ -119,7 +112,9 @@ export class Details {
     const parts = [
       propertyTable([
         ['Status', `${status}, ${ready} containers ready`],
-        ['Message', pod.status?.message ?? ''],
+        needsAttention(pod)
+          ? ['Cause', this.#cluster.causes.ofPod(pod)]
+          : ['Message', pod.status?.message ?? ''],
         [
           'Node',
           name === '' ? '' : objectLink('', name, () => this.#select({ kind: 'node', name }), `node ${name}`),
@@ -127,7 +122,6 @@ export class Details {
         ['Address', ip!],
         ['Age', age!],
       ]),
-      ...(name === '' ? this.#renderExplanation(pod) : []),
       ...renderContainers(pod, usage, now),
     ];
     const laterParts = [
@@ -222,12 +216,13 @@ export class Details {
 
   /** Renders a workload's rollout progress and, for a Deployment, its revisions, newest first. */
   #rollout(rollout: Rollout): readonly Child[] {
-    const { kind, namespace, wanted, updated, ready, state } = rollout;
+    const { kind, namespace, wanted, updated, ready, state, cause = '' } = rollout;
     const replicaSets = kind === 'Deployment' ? this.#cluster.list(resources.replicaSets, namespace) : [];
     const revisions = revisionsOf(rollout, replicaSets ?? []);
     return [
       propertyTable([
         ['State', state],
+        ['Cause', cause],
         ['Desired', `${wanted}`],
         ['Updated', `${updated}`],
         ['Ready', `${ready}`],
@@ -265,41 +260,6 @@ export class Details {
     if (events.length === 0) return [];
     const body = element('tbody', {}, ...eventRows(events, this.#platform.clock.wallMillis()));
     return [element('h2', {}, 'Events'), element('table', {}, body)];
-  }
-
-  /**
-   * Explains why a pod is pending by running the scheduler in the page, on the page's view of the cluster.
-   */
-  #renderExplanation(pod: Pod): readonly Child[] {
-    const title = element('h2', {}, 'Why it is unscheduled');
-    const of = `${pod.metadata.uid} ${pod.metadata.resourceVersion}`;
-    if (this.#explanation?.of !== of) {
-      const before =
-        this.#explanation?.of.startsWith(pod.metadata.uid) === true ? this.#explanation.parts : undefined;
-      this.#explanation = {
-        of,
-        parts: before ?? [element('p', { className: 'note' }, 'running the scheduler …')],
-      };
-      void this.#explain(pod, of);
-    }
-    // A redraw moves the elements that it is given into the page.
-    return [
-      title,
-      ...this.#explanation.parts.map((part) => (typeof part === 'string' ? part : part.cloneNode(true))),
-    ];
-  }
-
-  async #explain(pod: Pod, of: string): Promise<void> {
-    let parts: readonly Child[];
-    try {
-      parts = await explainScheduling(this.#platform, this.#cluster, pod);
-    } catch (error) {
-      if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-      parts = [element('p', { className: 'warning' }, `Failed to run the scheduler: ${error.message}.`)];
-    }
-    if (this.#explanation?.of !== of) return;
-    this.#explanation = { of, parts };
-    this.#changed();
   }
 }
 

@@ -13,7 +13,7 @@ import { element, type Child } from '../page/element.ts';
 import type { Cluster } from './cluster.ts';
 import { exitText, lastExitOfPod } from './containers.ts';
 import { dot, linkTo, rowsMax, type Select } from './panels.ts';
-import { needsAttention, podStateOf } from './pod-states.ts';
+import { needsAttention, podStateOf } from '../diagnosis/pod-states.ts';
 import { endpointsByService, summarizeService } from './services.ts';
 import { amountOf, formatAmount, meter, usageResources } from './usage.ts';
 import { claimSizeOf, locationOf, podsByClaim } from './volumes.ts';

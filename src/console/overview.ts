@@ -9,7 +9,6 @@ import {
   errorRows,
   eventRows,
   memberRows,
-  nodeAttentionRows,
   renderLegend,
   rolloutRows,
   type Select,
@@ -43,7 +42,7 @@ export class Overview {
         element(
           'div',
           {},
-          section('Needs attention', list('pods that need attention', [], this.#attention)),
+          section('Needs attention', list('objects that need attention', [], this.#attention)),
           section('Events', list('events', [], this.#events)),
         ),
         element(
@@ -79,16 +78,22 @@ export class Overview {
       if (problem !== undefined) return 'Unknown, because this page is out of date.';
       return isLoaded ? text : 'Loading …';
     };
-    const attention = [
-      ...nodeAttentionRows(
-        nodes.filter(({ metadata }) => matches(metadata)),
-        select,
-      ),
-      ...attentionRows(matchingPods, select),
-    ];
-    fill(this.#attention, attention, ifKnown(synced, 'pods', 'All pods are healthy.'));
-    const matching = rolloutRows((rollouts ?? []).filter(matches), rollout, select);
-    fill(this.#rollouts, matching, ifKnown(rollouts !== undefined, 'deployments', 'No workloads.'));
+    const unlessFiltered = (text: string): string =>
+      filter === '' ? text : 'Nothing here matches the filter.';
+    const examined = {
+      members: (members ?? []).filter(matches),
+      nodes: nodes.filter(({ metadata }) => matches(metadata)),
+      rollouts: (rollouts ?? []).filter(matches),
+      pods: matchingPods,
+    };
+    const attention = attentionRows(examined, this.#cluster.causes, select);
+    fill(this.#attention, attention, ifKnown(synced, 'pods', unlessFiltered('All pods are healthy.')));
+    const matching = rolloutRows(examined.rollouts, rollout, select);
+    fill(
+      this.#rollouts,
+      matching,
+      ifKnown(rollouts !== undefined, 'deployments', unlessFiltered('No workloads.')),
+    );
     fill(
       this.#members,
       memberRows(members ?? []),
@@ -103,7 +108,11 @@ export class Overview {
         : ifKnown(true, 'lasting errors', 'No host reports an error.'),
     );
     const events = recentEvents.filter(({ involvedObject }) => matches(involvedObject));
-    fill(this.#events, eventRows(events, nowMillis, select), ifKnown(synced, 'events', 'No recent events.'));
+    fill(
+      this.#events,
+      eventRows(events, nowMillis, select),
+      ifKnown(synced, 'events', unlessFiltered('No recent events.')),
+    );
   }
 }
 

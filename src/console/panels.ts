@@ -1,5 +1,5 @@
 import type { HostErrors } from '../api/meta/host-errors.ts';
-import { isNodeReady, isNodeSuspect } from '../api/nodes/node-state.ts';
+import { isNodeReady } from '../api/nodes/node-state.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { humanDuration } from '../api/formats/duration.ts';
 import type { CoreEvent } from '../api/types/core.ts';
@@ -8,7 +8,9 @@ import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element, type Child } from '../page/element.ts';
-import { timeOf } from './cluster.ts';
+import { timeOf, type Causes } from '../diagnosis/causes.ts';
+import { findNodeProblems } from '../diagnosis/node-problems.ts';
+import { memberProblemOf } from '../diagnosis/quorum.ts';
 import type { MapSelection } from './cluster-map.ts';
 import { exitText, lastExitOfPod } from './containers.ts';
 import {
@@ -17,10 +19,9 @@ import {
   podStateLabels,
   needsAttention,
   podStates,
-  notRunningReason,
   type PodState,
-} from './pod-states.ts';
-import type { Rollout } from './rollout.ts';
+} from '../diagnosis/pod-states.ts';
+import type { Rollout } from '../diagnosis/rollout.ts';
 
 /** Maximum number of rows per list. The user can filter to see the rest. */
 export const rowsMax = 100;
@@ -70,41 +71,56 @@ export function dot(podState: PodState): HTMLElement {
   return element('span', { className: `dot ${podState}` });
 }
 
-/** Renders the rows for nodes that are not ready. */
-export function nodeAttentionRows(nodes: readonly Node[], select: Select): Child[] {
-  const unready = nodes.filter((node) => !isNodeReady(node) || isNodeSuspect(node));
-  return unready.slice(0, rowsMax).map((node) => {
-    const reported =
-      node.status?.conditions?.find(({ type }) => type === 'Ready')?.message ?? 'it reports no cause';
-    const note = isNodeReady(node) ? 'The node does not respond.' : `The node is not ready: ${reported}`;
-    return row(
-      false,
-      element('td', { className: 'dots' }, dot('failing')),
-      element('td', {}, linkTo('node', node, select), element('div', { className: 'note' }, note)),
-    );
-  });
+/** The objects among which the overview looks for problems. */
+export interface Examined {
+  readonly members: readonly StoreMember[];
+  readonly nodes: readonly Node[];
+  readonly rollouts: readonly Rollout[];
+  readonly pods: readonly Pod[];
 }
 
-/** Renders the rows for pods that are unscheduled or failing. */
-export function attentionRows(pods: readonly Pod[], select: Select): Child[] {
-  const needing = pods.filter(needsAttention);
-  const rows = needing.slice(0, rowsMax).map((pod) => {
-    const exit = lastExitOfPod(pod);
-    return row(
+/** Renders a row for each server, node, rollout and pod that has a problem. */
+export function attentionRows(
+  { members, nodes, rollouts, pods }: Examined,
+  causes: Causes,
+  select: Select,
+): Child[] {
+  const rowOf = (state: PodState, subject: readonly Child[], notes: readonly string[]): HTMLElement =>
+    row(
       false,
-      element('td', { className: 'dots' }, dot(podStateOf(pod))),
-      element(
-        'td',
-        {},
-        linkTo('pod', pod, select),
-        exit === undefined ? '' : element('span', { className: 'badge' }, exitText(exit)),
-        element('div', { className: 'note' }, notRunningReason(pod)),
-      ),
+      element('td', { className: 'dots' }, dot(state)),
+      element('td', {}, ...subject, ...notes.map((note) => element('div', { className: 'note' }, note))),
     );
-  });
-  return needing.length > rowsMax
-    ? [...rows, row(false, element('td', { colSpan: 2 }, `and ${needing.length - rowsMax} more`))]
-    : rows;
+  const rowsOf = <T>(items: readonly T[], render: (item: T) => HTMLElement): HTMLElement[] => [
+    ...items.slice(0, rowsMax).map(render),
+    ...(items.length > rowsMax
+      ? [row(false, element('td', { colSpan: 2 }, `and ${items.length - rowsMax} more`))]
+      : []),
+  ];
+  return [
+    ...members.flatMap((member) => {
+      const problem = memberProblemOf(member);
+      return problem === undefined ? [] : rowOf('failing', [member.name], [problem]);
+    }),
+    ...rowsOf(
+      nodes.filter((node) => findNodeProblems(node).length > 0),
+      (node) =>
+        rowOf(
+          'failing',
+          [linkTo('node', node, select)],
+          findNodeProblems(node).map(({ found }) => found),
+        ),
+    ),
+    ...rowsOf(
+      rollouts.filter(({ state }) => state === 'stuck'),
+      (rollout) => rowOf('failing', [rolloutLink(rollout, select)], [rollout.cause ?? '']),
+    ),
+    ...rowsOf(pods.filter(needsAttention), (pod) => {
+      const exit = lastExitOfPod(pod);
+      const badge = exit === undefined ? '' : element('span', { className: 'badge' }, exitText(exit));
+      return rowOf(podStateOf(pod), [linkTo('pod', pod, select), badge], [causes.ofPod(pod)]);
+    }),
+  ];
 }
 
 export function errorRows(hosts: readonly HostErrors[]): Child[] {
@@ -136,20 +152,24 @@ export function rolloutRows(
     ...rollouts.filter(({ state }) => state === 'done'),
   ];
   return ordered.slice(0, rowsMax).map((rollout) => {
-    const { kind, namespace, name, wanted, updated, ready, state } = rollout;
+    const { kind, wanted, updated, ready, state } = rollout;
     return row(
       selected !== undefined && isSameRollout(selected, rollout),
-      element(
-        'td',
-        {},
-        objectLink(namespace, name, () => select({ kind: 'rollout', rollout }), kind),
-        element('div', { className: 'note' }, kind),
-      ),
+      element('td', {}, rolloutLink(rollout, select), element('div', { className: 'note' }, kind)),
       element('td', {}, bar(wanted, updated, ready)),
       element('td', { className: 'number' }, `${ready}/${wanted}`),
       element('td', { className: `state ${state}` }, state === 'done' ? '' : state),
     );
   });
+}
+
+function rolloutLink(rollout: Rollout, select: Select): HTMLElement {
+  return objectLink(
+    rollout.namespace,
+    rollout.name,
+    () => select({ kind: 'rollout', rollout }),
+    rollout.kind,
+  );
 }
 
 export function isSameRollout(a: Rollout, b: Rollout): boolean {

@@ -1,5 +1,5 @@
 import { pageStyle } from '../page/style.ts';
-import { podStates, type PodState } from './pod-states.ts';
+import { podStates, type PodState } from '../diagnosis/pod-states.ts';
 
 /** The light and dark colour of each pod state. Healthy states are muted, and problems stand out. */
 const colors: Readonly<Record<PodState, readonly [light: string, dark: string]>> = {
@@ -30,7 +30,7 @@ header .facts { display: flex; flex-wrap: wrap; justify-content: end; gap: 0 16p
 header .facts b { color: var(--text); font-weight: 600; font-variant-numeric: tabular-nums; }
 header .bad b { color: var(--bad); }
 #filter { width: 190px; }
-.stale .facts, .stale section, .stale aside { opacity: 0.5; }
+.stale .facts, .stale section > :not(.head) { opacity: 0.5; }
 main { display: grid; grid-template-columns: minmax(0, 1fr); gap: 16px; padding: 16px 24px; }
 main.detailed { grid-template-columns: minmax(0, 1fr) minmax(420px, 40%); }
 section { margin: 0; padding: 14px 16px; }

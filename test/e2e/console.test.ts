@@ -188,7 +188,9 @@ describe('the console', requires('chromium'), () => {
     }
     await pod('web-1', { nodeName: 'node-a' }, { phase: 'Running', conditions: ready('True') });
     await pod('web-2', { nodeName: 'node-b' }, { phase: 'Running', conditions: ready('True') });
-    await pod('picky', { nodeSelector: { disk: 'ssd' } });
+    const message = "0/3 nodes are available: 3 node(s) didn't match Pod's node affinity/selector.";
+    const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }] as const;
+    await pod('picky', { nodeSelector: { disk: 'ssd' } }, { conditions });
     await rollOut();
     await createDatabase();
     // An earlier release created the console's role with fewer permissions.
@@ -246,7 +248,6 @@ describe('the console', requires('chromium'), () => {
     await enter(page, token);
     await page.waitForSelector('text=2 of 3 nodes ready');
     await page.waitForSelector('text=2 pods ready');
-    // No scheduler runs here, so the page itself computes the reason.
     await page.click('button:has-text("picky")');
     await page.waitForSelector("aside >> text=node(s) didn't match Pod's node affinity/selector");
     await saveScreenshot(page, 'console-pod');
@@ -408,6 +409,40 @@ describe('the console', requires('chromium'), () => {
     await page.waitForSelector('text=/This token is not allowed to read: .*pods/');
   });
 
+  it('gives the causes of `drydock status`, also for a rollout and a lost quorum', async () => {
+    await pod('elsewhere', { schedulerName: 'other' });
+    const conditions = [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }];
+    await client
+      .resource(resources.deployments)
+      .patch(
+        'shop',
+        { status: { conditions } },
+        { type: 'merge', namespace: 'default', subresource: 'status' },
+      );
+    const page = await open({ width: 900, height: 800 });
+    await enter(page, token);
+    const attention = '[aria-label="Needs attention"]';
+    await page.waitForSelector(`${attention} tr:has-text("shop"):has-text("exceeded quota")`);
+    await page.fill('#filter', 'absent');
+    await page.waitForSelector(`${attention} >> text=Nothing here matches the filter`);
+    await page.fill('#filter', '');
+    await page.click('button:has-text("elsewhere")');
+    await page.waitForSelector('aside >> text=the scheduler other has not placed it yet');
+
+    const members = ['follower', 'silent', 'silent'].map((role, i) => ({ name: `s${i}`, address: '', role }));
+    await page.route('**/debug/store/members', (route) => route.fulfill({ json: members }));
+    await page.route('**/deployments', (route) =>
+      route.fulfill({ status: 503, body: 'etcdserver: request timed out' }),
+    );
+    await page.waitForSelector('[role=alert] >> text=the quorum is lost: 1 of 3 servers is reachable');
+    expect(await page.textContent(attention)).toContain('s2the server does not respond');
+    // The panel covers the list, which must not show through it.
+    const opacities = await page.$$eval('aside, aside section', (all) =>
+      all.map((one) => getComputedStyle(one).opacity),
+    );
+    expect(opacities).toEqual(['1', '1']);
+  });
+
   it('shows neither an outage nor a silent node as a healthy cluster', async () => {
     const page = await open();
     await enter(page, token);
@@ -422,7 +457,7 @@ describe('the console', requires('chromium'), () => {
     await page.context().setOffline(false);
     await page.waitForSelector('body:not(.stale)');
     const attention = await page.textContent('[aria-label="Needs attention"]');
-    expect(attention).toMatch(/node-bThe node is not ready.*its node node-b does not respond/);
+    expect(attention).toMatch(/node-bthe node is not Ready.*its node node-b does not respond/);
   });
 });
 

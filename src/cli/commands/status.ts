@@ -14,6 +14,7 @@ import { statusText } from '../output/status-text.ts';
 import {
   queryWorkloads,
   findServers,
+  hasFailed,
   type ClusterLocation,
   type ClusterStatus,
   type ServerStatus,
@@ -24,7 +25,7 @@ import { selectKubeconfig } from '../../host/kubeconfig/select-cluster.ts';
 export function addStatusCommand(program: Command): void {
   addAdministratorOption(program.command('status'))
     .description(
-      'show the status of a cluster: servers, nodes, rollouts, blocked pods and problems; exit with status 1 if a problem is more than a warning',
+      'show the status of a cluster: servers, nodes, rollouts, blocked pods and problems; exit with status 1 if the API is unavailable or a problem is more than a warning',
     )
     .option('--data-dir <dir>', 'data directory of a local cluster')
     .option('--leader-pid', 'print only the PID of the server that is the store leader')
@@ -52,24 +53,25 @@ export function addStatusCommand(program: Command): void {
       const reached = isSilent ? [] : locations.map(({ apiListen }) => apiListen);
       const hostProblems = findClusterProblems(cluster, local);
       const [workloads, snapshots, found] = await Promise.all([
-        isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations, hostProblems),
+        queryWorkloads(cluster, hostProblems),
         admin && queryBackups(platform, reached),
         hostProblems,
       ]);
-      const work = workloads?.work;
-      const problems = [...evictionProblems(work?.eviction), ...found, ...(workloads?.problems ?? [])];
+      const problems = workloads.ok
+        ? [...evictionProblems(workloads.value.work.eviction), ...found, ...workloads.value.problems]
+        : [...found];
       problems.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
       // Unless a problem explains why the servers cannot be queried, the error itself is more useful.
       if (failure !== undefined && problems.every(({ what }) => what === 'server' || what === 'API'))
         throw failure;
       const status: ClusterStatus = {
         servers,
-        ...(work !== undefined && { work }),
+        ...(workloads.ok ? { work: workloads.value.work } : { unavailable: workloads.error }),
         ...(lostQuorum !== undefined && { lostQuorum }),
         ...(snapshots !== undefined && { snapshots }),
         problems,
       };
-      if (failure !== undefined || problems.some(({ verdict }) => verdict === 'failed')) process.exitCode = 1;
+      if (failure !== undefined || hasFailed(status)) process.exitCode = 1;
       process.stdout.write(
         `${options.json === true ? JSON.stringify(status, null, 2) : statusText(status)}\n`,
       );

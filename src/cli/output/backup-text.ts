@@ -1,9 +1,9 @@
-import type { LostQuorum } from '../../host/admin/backup-status.ts';
+import { quorumLossText, unavailableText, type LostQuorum } from '../../diagnosis/quorum.ts';
 import type { BackupStatus } from '../../host/backup/backup-api.ts';
 
 /** `isRepairable` omits the recovery, which discards the other servers, where a fault of the hosts may explain the loss. */
-export function lostQuorumText({ voters, reachable }: LostQuorum, isRepairable = false): string {
-  const summary = `The API is unavailable, because the quorum is lost: ${reachable} of ${voters} servers ${reachable === 1 ? 'is' : 'are'} reachable, and ${Math.floor(voters / 2) + 1} are needed.`;
+export function lostQuorumText(quorum: LostQuorum, isRepairable = false): string {
+  const summary = unavailableText(quorumLossText(quorum));
   if (isRepairable)
     return `${summary}\nCorrect the problems below, and run \`drydock status\` on the other servers, which may have the same.`;
   return `${summary}

@@ -1,5 +1,7 @@
 import { listOf } from '../../base/text.ts';
-import { podStateLabels, podStates } from '../../console/pod-states.ts';
+import { podStateLabels, podStates } from '../../diagnosis/pod-states.ts';
+import { unavailableText } from '../../diagnosis/quorum.ts';
+import { printable } from '../../host/admin/finding.ts';
 import { lostQuorumText, snapshotsText } from './backup-text.ts';
 import { textTable } from './tables.ts';
 import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
@@ -21,7 +23,8 @@ export function statusText(status: ClusterStatus): string {
   return lines.length === 0 ? summaryText(status) : `${summaryText(status)}\n\n${lines.join('\n')}`;
 }
 
-function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: ClusterStatus): string {
+function summaryText(status: ClusterStatus): string {
+  const { servers, lostQuorum, snapshots = [], problems } = status;
   const members = textTable(
     ['SERVER', 'PID', 'API', 'STORE', 'TERM', 'REVISION', 'LAG'],
     servers.map(({ name, pid, address, role, term, revision, lag }) => [
@@ -34,13 +37,13 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
       lag ?? '-',
     ]),
   );
-  // Servers that reject each other's certificates are not lost, so the remedies below would mislead.
-  const isUntrusted = problems.some(({ what, verdict }) => verdict === 'failed' && what === 'certificate');
-  if (work === undefined && isUntrusted) return members;
-  const isRepairable = problems.some(({ what }) => repairableFaults.has(what));
-  if (lostQuorum !== undefined) return `${members}\n\n${lostQuorumText(lostQuorum, isRepairable)}`;
-  if (work === undefined)
-    return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
+  if ('unavailable' in status) {
+    // Servers that reject each other's certificates are not lost, so the remedies for a lost quorum would mislead.
+    if (problems.some(({ what, verdict }) => verdict === 'failed' && what === 'certificate')) return members;
+    const isRepairable = problems.some(({ what }) => repairableFaults.has(what));
+    return `${members}\n\n${lostQuorum === undefined ? unavailableText(status.unavailable) : lostQuorumText(lostQuorum, isRepairable)}`;
+  }
+  const { work } = status;
   const { nodesReady, nodeCount, suspect, tunnelled, pods, rollouts, needing } = work;
   const counts = podStates
     .filter((state) => pods[state] > 0)
@@ -73,12 +76,12 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
     parts.push(
       truncatedTable(
         ['ROLLOUT', 'UPDATED', 'READY', 'DESIRED', 'STATE'],
-        rollouts.map(({ kind, namespace, name, updated, ready, wanted, state }) => [
+        rollouts.map(({ kind, namespace, name, updated, ready, wanted, state, cause }) => [
           `${kind} ${namespace}/${name}`,
           updated,
           ready,
           wanted,
-          state,
+          cause === undefined ? state : printable(`${state}: ${cause}`),
         ]),
       ),
     );

@@ -4,8 +4,6 @@ import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { MemberStatus } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { addressOf } from '../../etcd/membership/cluster.ts';
-import type { ClusterMember } from '../../etcd/membership/membership.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -13,7 +11,7 @@ import { formatAddress } from '../address.ts';
 import { findApiServers } from '../api-servers.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
 import type { ServerSettings } from '../settings.ts';
-import { serverNameOf, type StoreMembership } from './store.ts';
+import type { PeerContact, StoreMembership } from './store.ts';
 
 /** A server that takes longer is reported as unreachable. */
 const timeoutMillis = 2000;
@@ -38,19 +36,18 @@ export async function fetchMemberStatuses(
 ): Promise<readonly MemberStatusResponse[]> {
   const own = members.findIndex((member) => member.name === name);
   const servers = new Map(apiServers.map((server) => [formatAddress(server), server]));
-  const [advertised, current] = await Promise.all([
+  const [advertised, peers] = await Promise.all([
     advertisedServers(client),
-    currentMembers(platform, membership),
+    knownPeers(platform, membership),
   ]);
   for (const server of advertised) servers.set(formatAddress(server), server);
   // A server that is down or hangs stops advertising itself, but is still a member.
   const absentNames = new Map<string, string>();
-  for (const member of current) {
-    const host = addressOf(member.peerUrls[0] ?? '')?.host;
-    if (host === undefined || [...servers.values()].some((server) => server.host === host)) continue;
+  for (const { host, name: peer } of peers) {
+    if (host === '' || [...servers.values()].some((server) => server.host === host)) continue;
     const server = { host, port: apiListen.port };
     servers.set(formatAddress(server), server);
-    absentNames.set(formatAddress(server), serverNameOf(member));
+    absentNames.set(formatAddress(server), peer);
   }
   const statuses = await Promise.all(
     [...servers].map(async ([address, server], i) => {
@@ -66,14 +63,14 @@ export async function fetchMemberStatuses(
   return statuses.toSorted((a, b) => compareStrings(a.name, b.name));
 }
 
-/** Returns no members if the store has no quorum. */
-async function currentMembers(
-  { clock }: Platform,
-  membership: StoreMembership,
-): Promise<readonly ClusterMember[]> {
+/** Returns the other voters by this member's own state, which needs no quorum. Returns none if the member hangs. */
+async function knownPeers({ clock }: Platform, membership: StoreMembership): Promise<readonly PeerContact[]> {
   const done = new AbortController();
   try {
-    return await Promise.race([membership.members(), clock.sleep(timeoutMillis, done.signal).then(() => [])]);
+    return await Promise.race([
+      membership.contacts().then(({ peers }) => peers),
+      clock.sleep(timeoutMillis, done.signal).then(() => []),
+    ]);
   } catch (error) {
     if (error instanceof EtcdError) return [];
     throw error;

@@ -3,6 +3,7 @@
 import { UserError } from '../../base/user-error.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
 import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
+import type { LostQuorum } from '../../diagnosis/quorum.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { backupStatusPath, quorumPath, type BackupStatus } from '../backup/backup-api.ts';
@@ -12,8 +13,6 @@ import { requestJson, type Administrator } from './administrator.ts';
 const timeoutMillis = 2000;
 /** A store member whose disk hangs never responds. */
 const quorumMillisMax = 10_000;
-
-export type LostQuorum = Pick<Quorum, 'voters' | 'reachable'>;
 
 /** Returns the store's members, even if the quorum is lost. @throws UserError, NetworkError */
 export async function queryMembership(

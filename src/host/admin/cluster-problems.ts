@@ -3,12 +3,13 @@
 import { setMaxListeners } from 'node:events';
 
 import { ApiError } from '../../api/meta/status.ts';
-import { isNodeReady, isNodeSuspect, suspectConditionType } from '../../api/nodes/node-state.ts';
+import { isNodeReady } from '../../api/nodes/node-state.ts';
 import type { Node } from '../../api/types/node.ts';
 import { compareStrings } from '../../base/order.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import * as resources from '../../client/resources.ts';
+import { findNodeProblems } from '../../diagnosis/node-problems.ts';
 import { clockRemedy, isValidityFailure, NetworkError } from '../../platform/errors.ts';
 import { checkOciRuntime } from '../runtime/oci-check.ts';
 import { validityOf } from '../pki/validity.ts';
@@ -24,28 +25,6 @@ import { findMetricProblems } from './metric-problems.ts';
 /** The time for querying all servers, for listing the nodes, and for querying all nodes. */
 const stepMillisMax = 5000;
 const concurrentNodesMax = 64;
-
-/** The Node conditions that are True while something is wrong. */
-const badConditions = new Map<string, Pick<Finding, 'verdict' | 'remedy'>>([
-  ['ClusterDNSUnavailable', { verdict: 'failed', remedy: 'remove that cause; the agent retries by itself' }],
-  ['NetworkUnavailable', { verdict: 'failed', remedy: "see the log of the node's network plugin" }],
-  [suspectConditionType, { verdict: 'lacking', remedy: "check that host's power, network, load and agent" }],
-  [
-    'DiskPressure',
-    {
-      verdict: 'lacking',
-      remedy: 'stop the workload that is named above, if any, or free disk space on that host',
-    },
-  ],
-  ['MemoryPressure', { verdict: 'lacking', remedy: 'add memory to that host, or move pods away' }],
-  [
-    'PIDPressure',
-    {
-      verdict: 'lacking',
-      remedy: 'stop the workload that is named above, if any, or other processes on that host',
-    },
-  ],
-]);
 
 /**
  * Returns the problems of the cluster that `findServers` found, with the failures first. A host that is down is only
@@ -224,28 +203,9 @@ function unreachedServers({ servers, locations }: Servers): readonly Finding[] {
 
 function nodeProblems(node: Node, isUnreached: boolean): readonly Finding[] {
   const host = node.metadata.name;
-  const conditions = node.status?.conditions ?? [];
-  const ready = conditions.find(({ type }) => type === 'Ready');
-  const problems = conditions.flatMap(({ type, status, reason, message }): readonly Finding[] => {
-    const bad = badConditions.get(type);
-    // The conditions of a node that has stopped reporting are outdated.
-    if (bad === undefined || status !== 'True' || ready?.status === 'Unknown') return [];
-    // This is expected where an agent cannot provide DNS, as under `drydock up` without root.
-    if (reason === 'ClusterDNSNotSupported') return [];
-    return [{ what: 'node', host, found: `${type}: ${message ?? reason ?? status}`, ...bad }];
-  });
   const runtime = checkOciRuntime(node.metadata.annotations?.['drydock.dev/isolation'] ?? '');
-  if (runtime?.verdict === 'lacking') problems.push({ ...runtime, host });
-  if (!isNodeReady(node)) {
-    const suspicion = isNodeSuspect(node) ? ' It is also suspect.' : '';
-    problems.push({
-      what: 'node',
-      host,
-      verdict: 'lacking',
-      found: `the node is not Ready${isUnreached ? ', and was not asked for its errors' : ''}: ${ready?.message ?? 'it has not reported its status'}${suspicion}`,
-      remedy:
-        "check that host's power and network; then run `drydock status`, `drydock check` and `drydock certs check` on it",
-    });
-  }
-  return problems;
+  return [
+    ...findNodeProblems(node, isUnreached).map((problem) => ({ what: 'node', host, ...problem })),
+    ...(runtime?.verdict === 'lacking' ? [{ ...runtime, host }] : []),
+  ];
 }

@@ -8,16 +8,18 @@ import type { ResourceRef } from '../../client/api-client.ts';
 import { tunnelStatusPath } from '../../apiserver/kubelets/kubelet-client.ts';
 import type { TunnelStatus } from '../../apiserver/kubelets/kubelet-client.ts';
 import { compareStrings } from '../../base/order.ts';
+import { err, ok, type Result } from '../../base/result.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
-import { type PodState, countPodStates, needsAttention } from '../../console/pod-states.ts';
+import { type PodState, countPodStates, needsAttention } from '../../diagnosis/pod-states.ts';
 import {
   type Rollout,
   daemonSetRollout,
   deploymentRollout,
   statefulSetRollout,
-} from '../../console/rollout.ts';
+} from '../../diagnosis/rollout.ts';
+import { findLostQuorum, quorumLossText, type LostQuorum } from '../../diagnosis/quorum.ts';
 import { addressOf } from '../../etcd/membership/cluster.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
@@ -37,16 +39,15 @@ import { tryHttpGet } from '../../client/http-get.ts';
 import { connectCommand } from '../api-connection.ts';
 import { requestJson, type Administrator } from './administrator.ts';
 import type { BackupStatus } from '../backup/backup-api.ts';
-import { queryMembership, type LostQuorum } from './backup-status.ts';
+import { queryMembership } from './backup-status.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
 import { loadKubeconfig } from '../files/kubeconfig-file.ts';
 import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
 import { queryEviction, type EvictionStatus } from './eviction-delay.ts';
-import type { Finding } from './finding.ts';
+import { printable, type Finding } from './finding.ts';
 import { checkDirectoryVersion } from '../files/directory-format.ts';
 import { examineObjects } from './examine-objects.ts';
-import { findStrandedPods, withStuckRollouts } from './stranded-pods.ts';
 import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/select-cluster.ts';
 import { readServerConfig } from '../server/server-config.ts';
 
@@ -58,14 +59,18 @@ export interface ServerStatus extends StoreMember {
   readonly pid: number | undefined;
 }
 
-export interface ClusterStatus {
+/** It has either the nodes and workloads, or the reason why the API is unavailable. */
+export type ClusterStatus = {
   readonly servers: readonly ServerStatus[];
-  /** The nodes and workloads. Absent if no API server responds. */
-  readonly work?: WorkloadSummary;
   readonly lostQuorum?: LostQuorum;
   /** Absent for the cluster of `drydock up`. */
   readonly snapshots?: readonly BackupStatus[];
   readonly problems: readonly Finding[];
+} & ({ readonly work: WorkloadSummary } | { readonly unavailable: string });
+
+/** Reports whether `drydock status` exits with 1. */
+export function hasFailed(status: ClusterStatus): boolean {
+  return 'unavailable' in status || status.problems.some(({ verdict }) => verdict === 'failed');
 }
 
 /** Summary of the nodes and workloads. The field names appear in `drydock status --json`. */
@@ -242,17 +247,19 @@ async function queryServers(
   });
 }
 
-/**
- * Summarizes nodes and workloads, and finds the problems of objects. Returns undefined if no API server responds,
- * as happens without a quorum.
- */
+/** Summarizes nodes and workloads, and finds the problems of objects. The error is why the API is unavailable. */
 export async function queryWorkloads(
-  platform: Platform,
-  locations: readonly ServerLocation[],
+  { platform, locations, servers, lostQuorum }: Servers,
   hostQueries: Promise<unknown>,
-): Promise<{ readonly work: WorkloadSummary; readonly problems: readonly Finding[] } | undefined> {
+): Promise<Result<{ readonly work: WorkloadSummary; readonly problems: readonly Finding[] }, string>> {
+  if (lostQuorum !== undefined) return err(quorumLossText(lostQuorum));
+  if (servers.every(({ role }) => role === 'silent')) return err('no server responds');
+  const isSilent = ({ name }: ServerLocation): boolean =>
+    servers.some((each) => each.name === name && each.role === 'silent');
   const client = createApiClient(platform, {
-    servers: locations.map(({ apiListen }) => apiListen),
+    servers: locations
+      .toSorted((a, b) => Number(isSilent(a)) - Number(isSilent(b)))
+      .map(({ apiListen }) => apiListen),
     tls: 'mutual',
     userAgent: 'drydock-status',
     requestTimeoutMillis: 3000,
@@ -279,8 +286,8 @@ export async function queryWorkloads(
     const live = new Set(ready.filter((node) => !isNodeSuspect(node)).map(keyOf));
     // The many requests for objects must not make the queries of the hosts time out.
     await hostQueries;
-    const { problems, reasonOf } = await examineObjects(client, nodes, pods);
-    const stranded = findStrandedPods(nodes, pods);
+    const { problems, causes } = await examineObjects(client, nodes, pods);
+    const { stranded } = causes;
     const work = {
       nodesReady: ready.length,
       nodeCount: nodes.length,
@@ -295,13 +302,17 @@ export async function queryWorkloads(
       pods: countPodStates(pods.filter((pod) => !stranded.has(pod))),
       podsOnLostNodes: stranded.size,
       eviction,
-      rollouts: withStuckRollouts(rollouts, stranded).filter(({ state }) => state !== 'done'),
-      needing: pods.filter(needsAttention).map((pod) => ({ pod: keyOf(pod), why: reasonOf(pod) })),
+      rollouts: rollouts.filter(({ state }) => state !== 'done').map((each) => causes.explainRollout(each)),
+      needing: pods
+        .filter(needsAttention)
+        .map((pod) => ({ pod: keyOf(pod), why: printable(causes.ofPod(pod)) })),
     };
-    return { work, problems };
+    return ok({ work, problems });
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-    return undefined;
+    // Only the servers of a real cluster report their quorum.
+    const lost = findLostQuorum(servers);
+    return err(lost === undefined ? printable(`its requests fail: ${error.message}`) : quorumLossText(lost));
   }
 }
 

@@ -25,15 +25,11 @@ const bindings: ResourceRef<ApiObject> = {
 
 /** Read-only access to the resources that the console displays. Secrets and ConfigMaps are excluded. */
 const rules = [
-  [
-    '',
-    'nodes,pods,pods/log,events,namespaces,services,replicationcontrollers,persistentvolumes,persistentvolumeclaims',
-  ],
+  ['', 'nodes,pods,pods/log,events,namespaces,services,persistentvolumes,persistentvolumeclaims'],
   ['apps', 'deployments,replicasets,statefulsets,daemonsets'],
   ['discovery.k8s.io', 'endpointslices'],
   ['metrics.k8s.io', 'nodes,pods'],
-  ['policy', 'poddisruptionbudgets'],
-  ['storage.k8s.io', 'storageclasses,csinodes,csidrivers,csistoragecapacities'],
+  ['storage.k8s.io', 'storageclasses'],
 ].map(([apiGroup, resources]) => ({
   apiGroups: [apiGroup!],
   resources: resources!.split(','),

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 
 import { ApiError, isApiError } from '../../api/meta/status.ts';
-import { isNodeLost, isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { nodePathOf } from '../../api/storage/binding.ts';
 import { unusedK3sObject } from '../../api/support/k3s-objects.ts';
 import type { Lease } from '../../api/types/coordination.ts';
@@ -17,7 +17,7 @@ import type { ApiClient, ListOptions, ResourceRef } from '../../client/api-clien
 import { discoverResources } from '../../client/discovery.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
-import { notRunningReason } from '../../console/pod-states.ts';
+import { Causes, isNodeSilent, type Evidence } from '../../diagnosis/causes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { printable, type Finding } from './finding.ts';
 import { findLostHostProblems } from './lost-hosts.ts';
@@ -35,7 +35,7 @@ export async function examineObjects(
   client: ApiClient,
   nodes: readonly Node[],
   pods: readonly Pod[],
-): Promise<{ readonly problems: readonly Finding[]; readonly reasonOf: (pod: Pod) => string }> {
+): Promise<{ readonly problems: readonly Finding[]; readonly causes: Causes }> {
   const deadline = AbortSignal.timeout(examinationMillisMax);
   const gaps = new Map<string, string>();
   const attempt: Attempt = async (subject, query) => {
@@ -52,14 +52,14 @@ export async function examineObjects(
   const [objects, attached, operators, { terminating, unused }, orphans = []] = await Promise.all([
     attempt('Services, storage and workloads', () => listObjects(client)),
     attempt('VolumeAttachments', () => client.resource(resources.volumeAttachments).list()),
-    nodes.some(isSilent) ? attempt('Leases and webhooks', () => listOperatorObjects(client)) : undefined,
+    nodes.some(isNodeSilent) ? attempt('Leases and webhooks', () => listOperatorObjects(client)) : undefined,
     scanMetadata(client, pods, attempt),
     attempt('local volumes', () => findOrphanedVolumes(client, nodes, attempt)),
   ]);
-  const silentNodes = new Set(nodes.filter(isSilent).map(({ metadata }) => metadata.name));
   const { leases = [], webhookKeys = [] } = operators ?? {};
   const webhookServices = objects?.services.filter((service) => webhookKeys.includes(keyOf(service))) ?? [];
-  const examined = objects && new ObjectProblems({ ...objects, pods, terminating, silentNodes }, Date.now());
+  const causes = new Causes({ claims: [], classes: [], warnings: [], ...objects, nodes, pods }, Date.now());
+  const examined = objects && new ObjectProblems({ ...objects, pods, terminating }, causes, Date.now());
   const lost =
     objects &&
     findLostHostProblems({
@@ -79,11 +79,7 @@ export async function examineObjects(
       remedy: 'remove that cause, and run this command again',
     });
   }
-  return { problems, reasonOf: (pod) => examined?.reasonOf(pod) ?? notRunningReason(pod) };
-}
-
-function isSilent(node: Node): boolean {
-  return isNodeLost(node) || isNodeSuspect(node);
+  return { problems, causes };
 }
 
 interface WebhookConfiguration extends ApiObject {
@@ -116,7 +112,7 @@ async function listOperatorObjects(
 
 async function listObjects(
   client: ApiClient,
-): Promise<Omit<ClusterObjects, 'pods' | 'terminating' | 'silentNodes'>> {
+): Promise<Omit<ClusterObjects & Evidence, 'nodes' | 'pods' | 'terminating'>> {
   const list = async <T extends ApiObject>(
     ref: ResourceRef<T>,
     options?: ListOptions,

@@ -4,12 +4,13 @@ import { isNodeLost } from '../../api/nodes/node-state.ts';
 import type { StoreMember } from '../../api/meta/store-members.ts';
 import type { Node } from '../../api/types/node.ts';
 import { listOf } from '../../base/text.ts';
+import { memberProblemOf } from '../../diagnosis/quorum.ts';
 import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Finding } from './finding.ts';
 
 /** Reports that a cluster which was built to tolerate a loss no longer does. */
 export function lastSpareProblems(servers: readonly StoreMember[]): readonly Finding[] {
-  const down = servers.filter(({ role, isStalled }) => role === 'silent' || isStalled === true);
+  const down = servers.filter((server) => memberProblemOf(server) !== undefined);
   const working = servers.length - down.length;
   if (down.length === 0 || working !== Math.floor(servers.length / 2) + 1) return [];
   return [

@@ -1,4 +1,3 @@
-import { timeout } from '../../api/meta/errors.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
@@ -26,20 +25,17 @@ export interface ClusterState {
 
 /**
  * Computes where a pod would be scheduled now if it were unbound, without changing anything. All nodes are
- * evaluated and recorded. Pass `known` to reuse nodes and pods that the caller already has.
- *
- * Rejects with NetworkError or ApiError, which is a Timeout if `signal` aborts first.
+ * evaluated and recorded. Rejects with NetworkError or ApiError.
  */
 export async function dryRunSchedule(
   platform: Platform,
   client: ApiClient,
   pod: Pod,
   profile: Profile,
-  { known, signal }: { readonly known?: ClusterState; readonly signal?: AbortSignal } = {},
 ): Promise<DecisionRecord> {
-  const { nodes, pods } = known ?? (await listAll(client));
+  const { nodes, pods } = await listAll(client);
   const others = pods.filter(({ metadata }) => metadata.uid !== pod.metadata.uid);
-  const cache = await loadCache(platform, client, { nodes, pods: others }, profile, signal);
+  const cache = await loadCache(platform, client, { nodes, pods: others }, profile);
   const view = new PodViews().of(unbound(pod));
   const versioned = atMinorVersion(profile, minorVersionOf(nodes));
   const cycle = new SchedulingCycle({ ...versioned, sampling: 'all' }, () => 0);
@@ -97,7 +93,6 @@ export async function loadCache(
   client: ApiClient,
   { nodes, pods }: ClusterState,
   profile: Profile,
-  callerSignal?: AbortSignal,
 ): Promise<SchedulerCache> {
   const cache = new SchedulerCache();
   const views = new PodViews();
@@ -111,18 +106,15 @@ export async function loadCache(
   const uses = profile.plugins.flatMap(({ plugin }) => plugin.uses ?? []);
   const done = new AbortController();
   const failures: unknown[] = [];
-  const abort = (): void => done.abort();
   const informers = createObjectInformers(
     listOnlyClient(client, platform, (error) => {
       failures.push(error);
-      abort();
+      done.abort();
     }),
     platform,
     new Set(uses),
     store,
   );
-  if (callerSignal?.aborted === true) abort();
-  callerSignal?.addEventListener('abort', abort);
   await runTogether(
     [
       ...informers.map((informer) => (signal: AbortSignal) => informer.run(signal)),
@@ -133,9 +125,7 @@ export async function loadCache(
     ],
     done.signal,
   );
-  callerSignal?.removeEventListener('abort', abort);
   if (failures.length > 0) throw failures[0];
-  if (callerSignal?.aborted === true) throw timeout('timed out reading the cluster state for scheduling');
   return cache;
 }
 

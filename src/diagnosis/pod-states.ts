@@ -1,11 +1,11 @@
 import { humanDuration } from '../api/formats/duration.ts';
-import { isPodReady, isPodTerminal, isPodTerminating } from '../api/pods/state.ts';
+import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
 import type { CoreEvent } from '../api/types/core.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { claimsOf } from '../api/storage/binding.ts';
 import { transientMillisMax } from '../platform/lasting-errors.ts';
 
-/** The pod states that the console distinguishes by colour. */
+/** The pod states that `drydock status` counts, and that the console distinguishes by colour. */
 export const podStates = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;
 export type PodState = (typeof podStates)[number];
 
@@ -65,23 +65,13 @@ export function startProblemOf(pod: Pod, last: CoreEvent | undefined, nowMillis:
   return `it has not been ready for ${humanDuration(unreadyMillis)}: ${cause}`;
 }
 
-/** Returns a pod of a node that does not report, without what its last status claims about its containers. */
-export function onSilentNode(pod: Pod): ShownPod {
-  if (isPodTerminal(pod)) return pod;
-  const containerStatuses = (pod.status?.containerStatuses ?? []).map((one) => ({ ...one, ready: false }));
-  const message = `its node ${pod.spec.nodeName} does not respond, so its state is unknown`;
-  return {
-    ...pod,
-    status: { ...pod.status, reason: 'Unknown', message, containerStatuses },
-    startProblem: message,
-  };
-}
-
 /** A ReplicaSet replaces the pods that a host's shutdown has stopped or rejected, but does not delete them. */
 function isShutdownLeftover({ metadata, status }: Pod): boolean {
   return (
     ['Terminated', 'NodeShutdown'].includes(status?.reason ?? '') &&
-    (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'ReplicaSet')
+    (metadata.ownerReferences ?? []).some(
+      ({ kind }) => kind === 'ReplicaSet' || kind === 'ReplicationController',
+    )
   );
 }
 

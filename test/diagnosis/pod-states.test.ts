@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { needsAttention, notRunningReason, startProblemOf } from '../../src/console/pod-states.ts';
+import { needsAttention, notRunningReason, startProblemOf } from '../../src/diagnosis/pod-states.ts';
 
 it.each([
   ['Terminated', 'ReplicaSet', false],

@@ -11,8 +11,9 @@ export interface Rollout {
   readonly updated: number;
   /** The number of available pods, with any template. */
   readonly ready: number;
-  /** `stuck` means that the progress deadline was exceeded. */
   readonly state: 'done' | 'moving' | 'stuck' | 'paused';
+  /** Why it is stuck. */
+  readonly cause?: string;
 }
 
 /** Computes a Deployment's progress by the rules of `kubectl rollout status`. */
@@ -21,9 +22,26 @@ export function deploymentRollout({ metadata, spec, status = {} }: Deployment): 
   const { updatedReplicas: updated = 0, availableReplicas: ready = 0, replicas = 0 } = status;
   const isSeen = (status.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   const isDone = isSeen && updated >= wanted && replicas <= updated && ready >= updated;
-  const isStuck = status.conditions?.some(({ reason }) => reason === 'ProgressDeadlineExceeded') === true;
-  const state = isDone ? 'done' : spec.paused === true ? 'paused' : isStuck ? 'stuck' : 'moving';
-  return { ...nameOf('Deployment', metadata), wanted, updated, ready, state };
+  const { conditions = [] } = status;
+  const obstacle =
+    conditions.find((each) => each.type === 'ReplicaFailure' && each.status === 'True') ??
+    conditions.find(({ reason }) => reason === 'ProgressDeadlineExceeded');
+  const state = isDone
+    ? 'done'
+    : spec.paused === true
+      ? 'paused'
+      : obstacle === undefined
+        ? 'moving'
+        : 'stuck';
+  const cause = obstacle?.message ?? obstacle?.reason ?? '';
+  return {
+    ...nameOf('Deployment', metadata),
+    wanted,
+    updated,
+    ready,
+    state,
+    ...(state === 'stuck' && { cause }),
+  };
 }
 
 export function statefulSetRollout({ metadata, spec, status }: StatefulSet): Rollout {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { deploymentRollout, statefulSetRollout, type Rollout } from '../../src/console/rollout.ts';
+import { deploymentRollout, statefulSetRollout, type Rollout } from '../../src/diagnosis/rollout.ts';
 import type { Deployment, StatefulSet } from '../../src/api/types/apps.ts';
 
 const metadata = { name: 'web', namespace: 'default', uid: 'u', resourceVersion: '1', generation: 2 };
