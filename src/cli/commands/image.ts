@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
@@ -7,6 +7,7 @@ import { collect } from '../../host/options.ts';
 import { UserError } from '../../base/user-error.ts';
 import { sharedImagesDirectory } from '../../host/data-directory.ts';
 import { findBase, isSavedImage, withExportableBase } from '../../host/images/base-image.ts';
+import { BuildContext } from '../../host/images/build-context.ts';
 import { checkBuild, parseCommand, withBuiltLayout, type ImageBuild } from '../../host/images/image-build.ts';
 import { readBuildRegistries, type ImageTarget } from '../../host/images/image-targets.ts';
 import { pruneStore } from '../../host/images/prune-store.ts';
@@ -185,8 +186,9 @@ async function exportImage(
   output: string,
   { from, privateRegistry }: BuildOptions,
 ): Promise<void> {
-  // The image has every file of the directory, including an earlier archive in it.
-  if (isWithin(realPathOf(build.directory), realPathOf(output))) recordInput(output);
+  // The image has an earlier archive in the directory too, unless that is ignored.
+  const [root, target] = [realPathOf(build.directory), realPathOf(output)];
+  if (isWithin(root, target) && !new BuildContext(root).ignores(relative(root, target))) recordInput(output);
   if (from !== undefined && from !== '-' && isSavedImage(from)) recordInput(from);
   if (!output.endsWith('.tar') && existsSync(output))
     throw new UserError(`${resolve(output)} already exists: move it away, or choose another path`);

@@ -27,6 +27,7 @@ import { writeTar } from '../../kubelet/runtime/images/tar-writer.ts';
 import { UserError } from '../../base/user-error.ts';
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import type { BaseArchives } from './base-image.ts';
+import { BuildContext } from './build-context.ts';
 import { inheritConfig, placeInBase, type RunConfig } from './inherit.ts';
 
 const layerType = 'application/vnd.oci.image.layer.v1.tar';
@@ -162,18 +163,23 @@ async function copyArchives(
   return copied;
 }
 
-/** Packs a directory into a tar archive. All files are owned by root, as in most images. */
+/** Packs what `.dockerignore` leaves of a directory into a tar archive. All files are owned by root, as in most images. */
 function packDirectory(directory: string, archive: string): void {
-  const options = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--format=posix'];
+  const options = ['--owner=0', '--group=0', '--numeric-owner', '--format=posix'];
   // Access times and tar's PID would make the archive differ between builds.
   const headers = '--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime';
   // File capabilities and user attributes belong to the image. SELinux labels and ACLs describe this host.
   const xattrs = ['--xattrs', '--xattrs-include=security.capability', '--xattrs-include=user.*'];
   try {
-    execFileSync('tar', [...options, headers, ...xattrs, '-cf', archive, '-C', directory, '.'], {
-      stdio: ['ignore', 'ignore', 'pipe'],
+    const paths = [Buffer.alloc(0), ...new BuildContext(directory).list()];
+    const input = Buffer.concat(paths.flatMap((path) => [Buffer.from('./'), path, Buffer.of(0)]));
+    const files = ['-C', directory, '--no-recursion', '--no-unquote', '--null', '--files-from=-'];
+    execFileSync('tar', [...options, headers, ...xattrs, '-cf', archive, ...files], {
+      input,
+      stdio: ['pipe', 'ignore', 'pipe'],
     });
   } catch (error) {
+    if (error instanceof UserError) throw error;
     throw new UserError(`failed to pack ${directory}: ${(error as Error).message}`, { cause: error });
   }
 }
