@@ -34,22 +34,33 @@ export function hasBigint(value: unknown): boolean {
  * `onUnknown` is called for a number beyond 2^53 that `exact` does not have there.
  */
 export function restoreIntegers<T>(value: T, exact: unknown, onUnknown?: (rounded: number) => void): T {
-  if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
-    if (isJsonNumber(exact) && Number(exact) === value) return exact as T;
-    onUnknown?.(value);
-  }
-  if (typeof value !== 'object' || value === null) return value;
-  const restore = (item: unknown, key: string | number): unknown =>
-    restoreIntegers(
-      item,
-      typeof exact === 'object' && exact !== null ? Reflect.get(exact, key) : undefined,
-      onUnknown,
-    );
-  return (
-    Array.isArray(value)
-      ? value.map(restore)
-      : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, restore(item, key)]))
+  return mapScalars(value, exact, (scalar, other) => {
+    if (typeof scalar !== 'number' || Math.abs(scalar) <= Number.MAX_SAFE_INTEGER) return scalar;
+    if (isJsonNumber(other) && Number(other) === scalar) return other;
+    onUnknown?.(scalar);
+    return scalar;
+  }) as T;
+}
+
+/** The inverse of `restoreIntegers`: it rounds each bigint that `exact` has at the same place. */
+export function roundIntegers<T>(value: T, exact: unknown): T {
+  return mapScalars(value, exact, (scalar, other) =>
+    typeof scalar === 'bigint' && scalar === other ? Number(scalar) : scalar,
   ) as T;
+}
+
+/** Copies `value`. `map` receives each scalar, and what `other` has at the same place. */
+function mapScalars(
+  value: unknown,
+  other: unknown,
+  map: (scalar: unknown, other: unknown) => unknown,
+): unknown {
+  if (typeof value !== 'object' || value === null) return map(value, other);
+  const mapItem = (item: unknown, key: string | number): unknown =>
+    mapScalars(item, typeof other === 'object' && other !== null ? Reflect.get(other, key) : undefined, map);
+  return Array.isArray(value)
+    ? value.map(mapItem)
+    : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapItem(item, key)]));
 }
 
 /** `JSON.stringify` that also writes bigints. Values without one take the native path. */

@@ -1,7 +1,12 @@
 import { DefinitionDeduplicator } from '../../api/custom/deduplicator.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { escapeJsonLikeGo } from '../../api/formats/json.ts';
-import { hasBigint, restoreIntegers, stringifyJson } from '../../api/formats/large-integers.ts';
+import {
+  hasBigint,
+  restoreIntegers,
+  roundIntegers,
+  stringifyJson,
+} from '../../api/formats/large-integers.ts';
 import { decodeProtobufObject, encodeProtobuf, schemaTypeOfObject } from '../../api/formats/protobuf.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { badRequest } from '../../api/meta/errors.ts';
@@ -24,6 +29,19 @@ const exactForms = new WeakMap<object, ApiObject>();
 export function exactOf<T extends object>(value: T, decoded: object = value): T {
   const exact = exactForms.get(decoded);
   return exact === undefined ? value : restoreIntegers(value, exact);
+}
+
+/** The inverse of `exactOf`. Returns undefined if `decoded` has no rounded integer. */
+export function roundedOf<T extends object>(value: T, decoded: object): T | undefined {
+  const exact = exactForms.get(decoded);
+  return exact && roundIntegers(value, exact);
+}
+
+/** Lets `converted` stand for `decoded` in `exactOf`. All versions of a built-in kind have their int64 fields in the same places. */
+export function shareExactForm(decoded: ApiObject, converted: ApiObject): ApiObject {
+  const exact = exactForms.get(decoded);
+  if (exact !== undefined) exactForms.set(converted, exact);
+  return converted;
 }
 
 /**

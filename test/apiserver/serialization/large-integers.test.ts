@@ -234,6 +234,97 @@ it('sends and receives exact integers in admission and conversion webhooks', asy
   expect(value).toMatchObject({ apiVersion: 'example.com/v2', count: int64Max - 1n, next: int64Max });
 });
 
+describe('admission', () => {
+  const group = '/apis/admissionregistration.k8s.io/v1';
+  const scalers = '/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers';
+  const rulesFor = (apiGroup, apiVersion, resource) => [
+    { apiGroups: [apiGroup], apiVersions: [apiVersion], operations: ['UPDATE'], resources: [resource] },
+  ];
+  // Requests use v1, so their objects are converted for these rules.
+  const rules = rulesFor('autoscaling', 'v2', 'horizontalpodautoscalers');
+
+  /** Creates an autoscaler `a`. It and its namespace have a generation that only kube-apiserver can store. */
+  async function startWithScaler(options) {
+    const server = await start(options);
+    const spec = { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' }, maxReplicas: 3 };
+    await server.must('POST', scalers, { metadata: { name: 'a' }, spec });
+    for (const key of ['/registry/horizontalpodautoscalers/default/a', '/registry/namespaces/default']) {
+      const stored = JSON.parse(decodeUtf8((await server.etcd.range({ key })).kvs[0].value));
+      stored.metadata.generation = odd;
+      await server.etcd.put({ key, value: encodeUtf8(stringifyJson(stored)) });
+    }
+    await settle();
+    return server;
+  }
+
+  async function bind(server, kind, spec, bindingSpec) {
+    await server.must('POST', `${group}/${kind}admissionpolicies`, { metadata: { name: 'p' }, spec });
+    await server.must('POST', `${group}/${kind}admissionpolicybindings`, {
+      metadata: { name: 'p' },
+      spec: { policyName: 'p', paramRef: { name: 'a', parameterNotFoundAction: 'Deny' }, ...bindingSpec },
+    });
+    await settle();
+  }
+
+  const annotate = (server, path) =>
+    send(server, 'PATCH', path, { metadata: { annotations: { a: 'b' } } }, 'merge-patch+json');
+
+  it('gives policies exact stored integers, in params, namespaces and other versions', async () => {
+    const server = await startWithScaler({});
+    const paramKind = { apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler' };
+    const shared = { paramKind, matchConstraints: { resourceRules: rules } };
+    const validations = ['params', 'object', 'oldObject', 'namespaceObject'].map((name) => ({
+      expression: `${name}.metadata.generation == ${odd}`,
+    }));
+    await bind(server, 'validating', { ...shared, validations }, { validationActions: ['Deny'] });
+    const expression = `[
+      JSONPatch{op: 'test', path: '/metadata/generation', value: params.metadata.generation},
+      JSONPatch{op: 'add', path: '/metadata/labels', value: {'seen': string(params.metadata.generation)}}]`;
+    const mutations = [{ patchType: 'JSONPatch', jsonPatch: { expression } }];
+    await bind(server, 'mutating', { ...shared, mutations, reinvocationPolicy: 'Never' });
+    const { value } = await annotate(server, `${scalers}/a`);
+    expect(value).toMatchObject({ metadata: { generation: odd, labels: { seen: `${odd}` } } });
+  });
+
+  it('lets policies copy exact integers from custom params', async () => {
+    const server = await start();
+    await send(server, 'POST', counters, counter('a', { count: odd }));
+    const shared = {
+      paramKind: { apiVersion: 'example.com/v2', kind: 'Counter' },
+      matchConstraints: { resourceRules: rulesFor('example.com', 'v1', 'counters') },
+    };
+    const validations = [{ expression: `params.count == ${odd} && object.next == ${odd + 2n}` }];
+    await bind(server, 'validating', { ...shared, validations }, { validationActions: ['Deny'] });
+    const applyConfiguration = { expression: 'Object{next: params.count + 2}' };
+    const mutations = [{ patchType: 'ApplyConfiguration', applyConfiguration }];
+    await bind(server, 'mutating', { ...shared, mutations, reinvocationPolicy: 'Never' });
+    expect((await annotate(server, `${counters}/a`)).value).toMatchObject({ next: odd + 2n });
+  });
+
+  it("applies a webhook's patch to exact stored integers", async () => {
+    const platform = testPlatform(1, async (_, { body }) => {
+      const { request, ...review } = parseExactJson(decodeUtf8(body));
+      const [now, before] = [request.object, request.oldObject].map(({ metadata }) => metadata.generation);
+      const patch = [
+        { op: 'test', path: '/metadata/generation', value: now },
+        { op: 'add', path: '/metadata/labels', value: { seen: `${now}-${before}` } },
+      ];
+      const response = { allowed: true, patchType: 'JSONPatch', patch: btoa(stringifyJson(patch)) };
+      const text = stringifyJson({ ...review, response: { uid: request.uid, ...response } });
+      return { status: 200, headers: {}, body: encodeUtf8(text) };
+    });
+    const server = await startWithScaler({ platform });
+    const webhook = { name: 'a.example.com', clientConfig: { url: 'https://hooks.example.com/' }, rules };
+    await server.must('POST', `${group}/mutatingwebhookconfigurations`, {
+      metadata: { name: 'w' },
+      webhooks: [{ ...webhook, admissionReviewVersions: ['v1'], sideEffects: 'None' }],
+    });
+    await settle();
+    const { value } = await annotate(server, `${scalers}/a`);
+    expect(value).toMatchObject({ metadata: { generation: odd, labels: { seen: `${odd}-${odd}` } } });
+  });
+});
+
 describe('built-in kinds', () => {
   const revisions = '/apis/apps/v1/namespaces/default/controllerrevisions';
   const revision = { kind: 'ControllerRevision', apiVersion: 'apps/v1', metadata: {}, revision: 1 };

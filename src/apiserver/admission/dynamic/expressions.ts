@@ -11,6 +11,7 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
+import { exactOf } from '../../storage/stored-value.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 import { reviewedObject, reviewedOldObject, reviewOf } from './request-review.ts';
 import type { AccessChecks } from './access-checks.ts';
@@ -79,8 +80,8 @@ export class Expressions {
       object: valueOfJson(reviewedObject(request)),
       oldObject: valueOfJson(reviewedOldObject(request)),
       request: valueOfJson(reviewOf(request)),
-      params: valueOfJson(inputs.params ?? null),
-      namespaceObject: valueOfJson(inputs.namespace ?? null),
+      params: valueOfJson((inputs.params && exactOf(inputs.params)) ?? null),
+      namespaceObject: valueOfJson((inputs.namespace && exactOf(inputs.namespace)) ?? null),
       variables: new Variables(definitions, (source) => this.run(source)),
       authorizer: new AccessAuthorizer(inputs.accessChecks.authorize, {
         group: request.resource.group,

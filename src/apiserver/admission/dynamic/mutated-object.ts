@@ -5,6 +5,7 @@ import { schemaTypeOfObject } from '../../../api/formats/protobuf.ts';
 import { canonicalizeAs } from '../../../api/schema/custom-object.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import { schemaTypeOf } from '../../requests/body.ts';
+import { exactOf, roundedOf } from '../../storage/stored-value.ts';
 import type { ObjectRequest } from '../attributes.ts';
 import { defaulted } from '../requests.ts';
 import { isNamed } from './request-review.ts';
@@ -17,6 +18,11 @@ const serverOwnedFields = [
   'deletionTimestamp',
   'deletionGracePeriodSeconds',
 ];
+
+/** Returns the object to which the patch of a webhook or policy applies. */
+export function patchTargetOf({ object, old }: ObjectRequest): JsonMap {
+  return mapOf(exactOf(object, old));
+}
 
 /**
  * Decodes the result of a mutating webhook or policy, which is as untrusted as a request body. Throws
@@ -36,7 +42,9 @@ export function mutatedObject(request: ObjectRequest, value: unknown): ApiObject
   }
   const isWhole = kind === resource.kind && request.subresource !== 'scale';
   const type = isWhole ? schemaTypeOf(resource) : schemaTypeOfObject(object);
-  const read = canonicalizeAs({ ...value, apiVersion, kind }, type);
+  // A stored integer beyond 2^53 is accepted where it was, and the write restores it.
+  const rounded = request.old && roundedOf(value, request.old);
+  const read = canonicalizeAs({ ...(rounded ?? value), apiVersion, kind }, type, rounded && mapOf(object));
   if (!read.ok) throw internal(read.error);
   const metadata = keptMetadata(request, mapOf(read.value.value['metadata']));
   return defaulted(request, { ...read.value.value, metadata } as unknown as ApiObject);

@@ -15,7 +15,7 @@ import { defaulted, forbiddenRequest } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
 import { environmentWith } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
-import { mutatedObject } from './mutated-object.ts';
+import { mutatedObject, patchTargetOf } from './mutated-object.ts';
 import { boundPolicies, failsOpen, policyKinds } from './policies.ts';
 import type { BoundPolicy } from './policies.ts';
 import { asRequested, inVersion } from './request-versions.ts';
@@ -88,7 +88,7 @@ function mutated(
   expressions: Expressions,
   mutation: JsonMap,
 ): Result<ApiObject, string> {
-  const object = request.object as unknown as JsonMap;
+  const object = patchTargetOf(request);
   const isPatch = mutation['patchType'] === 'JSONPatch';
   const source = textOf(mapOf(mutation[isPatch ? 'jsonPatch' : 'applyConfiguration'])['expression']);
   const value = expressions.run(source, environment);

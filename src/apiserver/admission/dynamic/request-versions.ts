@@ -1,6 +1,7 @@
 import { apiVersionOf } from '../../../api/meta/resource.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
+import { shareExactForm } from '../../storage/stored-value.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 
@@ -22,7 +23,8 @@ export async function inVersion<R extends AdmissionRequest>(
     resource: version,
     requested: resource,
     ...(object !== undefined && isWhole && { object: await registries.convert(object, resource, version) }),
-    ...(old !== undefined && isWhole && { old: await registries.convert(old, resource, version) }),
+    ...(old !== undefined &&
+      isWhole && { old: shareExactForm(old, await registries.convert(old, resource, version)) }),
   };
 }
 

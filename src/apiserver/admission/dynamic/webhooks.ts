@@ -7,7 +7,7 @@ import type { AdmissionContext, AdmissionPlugin } from '../plugin.ts';
 import type { AdmissionRequest, ObjectRequest } from '../attributes.ts';
 import { Expressions } from './expressions.ts';
 import { isExempt, matchedVersion, registrationResource } from './matching.ts';
-import { mutatedObject } from './mutated-object.ts';
+import { mutatedObject, patchTargetOf } from './mutated-object.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 import { AccessChecks } from './access-checks.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
@@ -185,7 +185,7 @@ function applyPatch(request: ObjectRequest, webhook: JsonMap, response: JsonMap)
   if (operations.length === 0) return request.object;
   const name = textOf(webhook['name']);
   if (patchType !== 'JSONPatch') throw webhookFailure(name, `unsupported patch type ${textOf(patchType)}`);
-  const result = applyOperations(request.object, operations);
+  const result = applyOperations(patchTargetOf(request), operations);
   if (result === undefined) throw internal(`the patch of admission webhook "${name}" does not apply`);
   return mutatedObject(request, result.value);
 }
