@@ -122,6 +122,8 @@ export interface KubeletOptions {
    */
   readonly isMachineStopping?: () => Promise<boolean>;
   readonly shutdownGrace?: ShutdownGrace;
+  /** Called when the agent stops. A result makes the kubelet terminate the pods, with these periods. */
+  readonly requestedShutdown?: () => ShutdownGrace | undefined;
   /** Reports whether the cluster has stopped relying on these pods. If absent, a shutdown does not wait for that. */
   readonly isWithdrawn?: (pods: readonly Pod[]) => boolean;
   readonly imageCollection?: ImageCollection;
@@ -159,6 +161,8 @@ export interface ShutdownGrace {
   readonly totalMillis: number;
   /** The last part of that time, which is reserved for critical pods. */
   readonly criticalMillis: number;
+  /** Defaults to `withdrawalMillisMax`. */
+  readonly withdrawalMillis?: number;
 }
 
 export const defaultShutdownGrace: ShutdownGrace = { totalMillis: 30_000, criticalMillis: 10_000 };
@@ -168,7 +172,7 @@ export const defaultShutdownGrace: ShutdownGrace = { totalMillis: 30_000, critic
  * have to wait 15 s for the lease and then fill its caches.
  */
 export const withdrawalMillisMax = 30_000;
-/** Covers the pauses between the groups of pods. */
+/** Covers the pauses between the groups of pods, and the last status updates. */
 const shutdownMarginMillis = 10_000;
 
 /** Returns an upper bound for the kubelet's shutdown, in which the users of storage have their own grace period. */

@@ -283,7 +283,8 @@ export class Kubelet {
     }
     const stop = async (): Promise<void> => {
       try {
-        const isMachineStopping = await this.#options.isMachineStopping?.();
+        const requested = this.#options.requestedShutdown?.();
+        const isMachineStopping = requested !== undefined || (await this.#options.isMachineStopping?.());
         lease.isStopPlanned = isMachineStopping === false;
         if (isMachineStopping !== true) return;
         registrar.conditions = () => [shuttingDown];
@@ -291,7 +292,7 @@ export class Kubelet {
         const { isWithdrawn, shutdownGrace } = this.#options;
         const isReleasingVolumes = (): boolean => csi?.isReleasing === true;
         await new NodeShutdown(this.#platform, { workers, isReleasingVolumes, isWithdrawn }).run(
-          shutdownGrace,
+          requested ?? shutdownGrace,
         );
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node shutdown' });

@@ -80,6 +80,7 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'isMachineStopping'
     | 'diskProblem'
     | 'shutdownGrace'
+    | 'requestedShutdown'
     | 'imageCollection'
     | 'podPidsLimit'
     | 'defaultLimits'

@@ -20,6 +20,7 @@ import { unitDirectoryOf } from '../installed-unit.ts';
 import { leaveCluster } from '../guard/leave-cluster.ts';
 import { kubeletRootPaths, removeKubeletRoot } from '../agent/kubelet-root.ts';
 import { memoryDirectoriesOf, removeMemoryDirectories } from '../agent/memory-directory.ts';
+import { withShutdownRequest } from '../agent/shutdown-request.ts';
 import { removeSharedKernelState } from '../runtime/kernel-cleanup.ts';
 import { unmountBelow } from '../../kubelet/volumes/removal.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -48,7 +49,7 @@ function programPaths(): readonly string[] {
 /** What a server and an agent create in their data directories, except the snapshots and the server tokens. */
 const ownEntries = [
   /^(server|agent|api-access)\.json$/,
-  /^(write-probe|reserved-space)$/,
+  /^(write-probe|reserved-space|shutdown-request)$/,
   /^revocations\.json(\.next)?$/,
   /^(agent|chosen|restore)-token$/,
   /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|restoring|snapshot\.download|snapshot-[0-9a-f-]{36}|decisions\.jsonl.*)$/,
@@ -143,10 +144,13 @@ export async function uninstall(options: UninstallOptions, onLeft: (name: string
   // A process that this command cannot stop must be reported before the removal, which cannot be undone.
   if (!units.includes(unitName('server'))) await requireStopped(defaultDataDirectory('server'), 'server');
   if (units.length === 0) await requireStopped(agentDirectory, 'agent');
-  const left = await leaveCluster(unitDirectoryOf('server'), options.force === true);
-  if (left !== undefined) onLeft(left);
-  // Stop both before anything is removed, because the server's unit may run the agent.
-  for (const unit of units) await systemctl('disable', '--now', unit);
+  // A server that has left its cluster stops by itself, and so does its agent.
+  await withShutdownRequest(agentDirectory, async () => {
+    const left = await leaveCluster(unitDirectoryOf('server'), options.force === true);
+    if (left !== undefined) onLeft(left);
+    // Stop both before anything is removed, because the server's unit may run the agent.
+    for (const unit of units) await systemctl('disable', '--now', unit);
+  });
   for (const role of roles) await requireStopped(defaultDataDirectory(role), role);
   await dismissKeeper(defaultDataDirectory('server'), 'release');
   const agent = readAgentConfig(agentDirectory);

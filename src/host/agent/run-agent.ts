@@ -35,6 +35,7 @@ import { heldVariable, holds, localHostVariable } from '../data-directory.ts';
 import { DiskProbe } from '../disk-probe.ts';
 import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
+import { clearShutdownRequest, readShutdownRequest } from './shutdown-request.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
 import { describeMachine, hostMemoryBytes, withHugePages } from '../machine.ts';
@@ -192,6 +193,7 @@ export async function runAgent(
             : readMachineUsage,
         cpuQuotaMicros: declaredCpuQuotaOf(config),
         isMachineStopping,
+        requestedShutdown: () => readShutdownRequest(directory),
         diskProblem: () => diskProbe.problem,
         shutdownGrace: options.shutdownGrace,
         imageCollection: options.imageCollection,
@@ -252,6 +254,7 @@ export async function runAgent(
   // Two agents with one data directory would stop each other's pods.
   await withDirectoryLocked(platform, directory, () => {
     migrateDirectory('agent', directory);
+    clearShutdownRequest(directory);
     void diskProbe.run(signal);
     void keepReservedSpace(platform, 'agent', directory, signal);
     void runContained(

@@ -46,8 +46,8 @@ export interface ClusterHosts {
   stateOf(name: string): HostState;
   /** Boots the host unless it is up, and starts its server or agent. A held agent waits for the end of its standard input. */
   start(name: string, isHeld?: boolean): Promise<Child>;
-  /** Stops the host with its pods. With `isForced`, it acts like a power cut. */
-  stop(name: string, isForced: boolean): Promise<void>;
+  /** Stops the host with its pods. With `isForced`, it acts like a power cut. Otherwise its process has `millisMax` to exit. */
+  stop(name: string, isForced: boolean, millisMax?: number): Promise<void>;
   /** @throws UserError if these hosts have no network of their own */
   setConnected(name: string, isConnected: boolean): Promise<void>;
   /** Mounts the sources again that the machine has replaced. Absent if the hosts have the machine's own files. */

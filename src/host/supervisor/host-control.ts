@@ -6,13 +6,15 @@
  * - A change is rejected unless the cluster is running when its turn comes. A description waits only if it asks to.
  */
 
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { UserError } from '../../base/user-error.ts';
 import type { Address } from '../../platform/network.ts';
+import { requestedShutdownMillisMax, withShutdownRequest } from '../agent/shutdown-request.ts';
 import { usageError } from '../options.ts';
 import { fatalErrorOf, tailOf, type Child, type Children } from './children.ts';
-import { roleOf, type ClusterHosts } from './cluster-hosts.ts';
+import { roleOf, type ClusterHosts, type ClusterParts } from './cluster-hosts.ts';
 import { hostsOf } from './cluster-plan.ts';
 import type { ControlRequest, HostAction, RunningCluster } from './control.ts';
 
@@ -32,11 +34,13 @@ export class HostControl {
   onExit: (child: Child) => void = () => {};
   readonly #hosts: ClusterHosts;
   readonly #children: Children;
+  readonly #dataDirectory: string;
   #remarks: Remarks;
   readonly #started = Promise.withResolvers<void>();
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(hosts: ClusterHosts, children: Children, remarks: Remarks) {
+  constructor(hosts: ClusterHosts, { children, dataDirectory }: ClusterParts, remarks: Remarks) {
+    this.#dataDirectory = dataDirectory;
     this.#hosts = hosts;
     this.#children = children;
     this.#remarks = remarks;
@@ -109,6 +113,7 @@ export class HostControl {
     if (this.state !== 'running')
       throw new UserError(`cannot change ${name}, because the cluster is ${this.state}`);
     const state = this.#hosts.stateOf(name);
+    if (action === 'stop' && roleOf(name) === 'agent') return await this.#shutDownNode(name, host.listen);
     if (action === 'stop' || action === 'kill') return await this.#hosts.stop(name, action === 'kill');
     if (action !== 'start') {
       if (state === 'stopped')
@@ -120,6 +125,17 @@ export class HostControl {
     else if (state === 'disconnected') await this.#hosts.setConnected(name, true);
     if (isStale || state === 'stopped' || state === 'exited')
       await this.#waitForPort(await this.#start(name), host.listen);
+  }
+
+  /** The other hosts keep running, so the agent must report that its node and its pods have stopped. */
+  async #shutDownNode(name: string, address: Address): Promise<void> {
+    if (this.#hosts.stateOf(name) === 'exited')
+      await this.#waitForPort(await this.#start(name), address).catch((error: unknown) => {
+        if (!(error instanceof UserError)) throw error;
+      });
+    await withShutdownRequest(join(this.#dataDirectory, name), () =>
+      this.#hosts.stop(name, false, requestedShutdownMillisMax),
+    );
   }
 
   async #start(name: string, isHeld = false): Promise<Child> {

@@ -135,7 +135,7 @@ async function supervise(prepared: Prepared, signal: AbortSignal, use: Use): Pro
   if (opened.status === 'rejected') throw opened.reason;
   const hosts = opened.value;
   const remarks = { missing: [...prepared.missing, ...hosts.missing], notices: prepared.notices };
-  const control = new HostControl(hosts, children, remarks);
+  const control = new HostControl(hosts, parts, remarks);
   const stopTasks = new AbortController();
   let stopControl: (() => void) | undefined;
   try {

@@ -70,11 +70,11 @@ export class LoopbackHosts implements ClusterHosts {
     return child;
   }
 
-  async stop(name: string, isForced: boolean): Promise<void> {
+  async stop(name: string, isForced: boolean, millisMax = stopMillisMax): Promise<void> {
     if (!this.#up.delete(name)) return;
     const child = must(this.#children.find(name));
     if (isForced) child.kill();
-    await child.stop(stopMillisMax);
+    await child.stop(millisMax);
     const agent = this.plan.agents.find(({ nodeName }) => nodeName === name);
     if (agent !== undefined) await stopAgentPods(this.#dataDirectory, agent, isForced ? 0 : podGraceMillis);
   }

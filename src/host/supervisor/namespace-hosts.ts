@@ -144,7 +144,7 @@ export class NamespaceHosts implements ClusterHosts {
     }
   }
 
-  async stop(name: string, isForced: boolean): Promise<void> {
+  async stop(name: string, isForced: boolean, millisMax = stopMillisMax): Promise<void> {
     const host = this.#hosts.get(name);
     if (host === undefined) return;
     this.#mounts.delete(name);
@@ -152,7 +152,7 @@ export class NamespaceHosts implements ClusterHosts {
     this.#started.delete(name);
     if (isForced && host.isUp) await host.setConnected(false);
     else if (host.isUp) {
-      await child?.stop(stopMillisMax);
+      await child?.stop(millisMax);
       if (roleOf(name) === 'agent') await host.terminateProcesses(podGraceMillis);
     }
     await host.powerOff();

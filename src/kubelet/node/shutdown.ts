@@ -4,7 +4,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { disruptionCondition, isEvictable } from '../eviction/eviction.ts';
-import { defaultShutdownGrace, withdrawalMillisMax } from '../kubelet-options.ts';
+import { defaultShutdownGrace, withdrawalMillisMax, type ShutdownGrace } from '../kubelet-options.ts';
 import type { PodWorker } from '../pod/worker.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 import { csiPlugin } from '../volumes/volume.ts';
@@ -15,6 +15,8 @@ const pollMillis = 100;
 const propagationMillis = 1000;
 /** The time to unmount the volumes of a pod that was killed at the end of its grace period. */
 const unmountMillisMax = 5000;
+/** The time to report the node, and the pods that were killed at the end of their grace period. */
+const reportMillisMax = 1500;
 const rejectionDelayMillis = { base: 1000, max: 30_000 };
 
 const message = 'Pod was terminated in response to imminent node shutdown.';
@@ -40,7 +42,7 @@ export class NodeShutdown {
   readonly #node: StoppingNode;
   /** The workers that existed when the shutdown began. */
   readonly #known: ReadonlySet<PodWorker>;
-  #withdrawalMillisLeft = withdrawalMillisMax;
+  #withdrawalMillisLeft = 0;
   #rejections = 0;
   #rejectAtMillis = -Infinity;
 
@@ -54,8 +56,16 @@ export class NodeShutdown {
    * Rejects new pods, and terminates the others group by group. Resolves when their final statuses are written and
    * their CSI volumes can move to another node, or when the grace periods expire.
    */
-  async run({ totalMillis, criticalMillis } = defaultShutdownGrace): Promise<void> {
-    if (totalMillis === 0) return;
+  async run(grace = defaultShutdownGrace): Promise<void> {
+    this.#withdrawalMillisLeft = grace.withdrawalMillis ?? withdrawalMillisMax;
+    const terminates = grace.totalMillis > 0;
+    if (terminates) await this.#terminateAll(grace);
+    const isReported = (): boolean =>
+      this.#node.isWithdrawn?.([]) !== false && (!terminates || this.#areTerminated([...this.#known]));
+    await this.#waitUntil(isReported, reportMillisMax);
+  }
+
+  async #terminateAll({ totalMillis, criticalMillis }: ShutdownGrace): Promise<void> {
     const { clock, logger } = this.#platform;
     logger.info('node is shutting down, terminating pods');
     this.#node.workers.holdNewPods();

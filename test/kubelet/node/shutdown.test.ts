@@ -89,6 +89,18 @@ it('stops a pod only after its endpoints are withdrawn', () => {
   );
 });
 
+it.each([0, 30_000])(
+  'waits until an empty node is reported, with a grace period of %i ms',
+  async (totalMillis) => {
+    let nowMillis = 0;
+    const clock = { monotonicMillis: () => nowMillis, sleep: async (millis) => (nowMillis += millis) };
+    const workers = { list: () => [], holdNewPods() {} };
+    const node = { workers, isReleasingVolumes: () => false, isWithdrawn: () => nowMillis >= 500 };
+    await new NodeShutdown({ clock, logger: silent }, node).run({ totalMillis, criticalMillis: 0 });
+    expect(nowMillis).toBe(500);
+  },
+);
+
 it('does not wait for a worker that has exited with an unwritten status', async () => {
   let nowMillis = 0;
   const clock = { monotonicMillis: () => nowMillis, sleep: async (millis) => (nowMillis += millis) };
