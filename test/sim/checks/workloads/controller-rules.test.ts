@@ -20,7 +20,7 @@ const labelled = (revision: string): object => ({ labels: { 'controller-revision
 
 it.each([
   ['DaemonSet', 'app', undefined],
-  ['DaemonSet', undefined, 'rollout-bounds'],
+  ['DaemonSet', undefined, undefined],
   ['ReplicaSet', 'app', 'rollout-bounds'],
 ])('checks a %s for which the guest %s counts a terminating pod as available', (kind, guest, violated) => {
   const owner = object(kind, 'web');
