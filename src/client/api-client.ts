@@ -116,6 +116,8 @@ export interface ApiClient {
    * lease renewal that times out also moves this client's watches to the next server.
    */
   withTimeout?(timeoutMillis: number): ApiClient;
+  /** Lengthens a timeout while the servers are slow, for a request to them that does not use this client. */
+  adaptTimeout?(timeoutMillis: number): number;
   /** Ends all requests and watches on the servers that are lost, and continues with `next`. */
   leaveServers?(isLost: (server: Address) => boolean, next: Address): void;
 }

@@ -91,6 +91,7 @@ export function createApiClient(platform: Platform, options: ApiClientOptions): 
           extraHeaders,
           other,
         ),
+      adaptTimeout: (timeoutMillis) => route.pool.withFloor(timeoutMillis),
       leaveServers: (isLost, next) => route.pool.leave(isLost, next),
       withTimeout: (timeoutMillis) => clientWith({ ...route, timeoutMillis }, extraHeaders, token),
     };

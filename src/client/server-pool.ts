@@ -57,7 +57,7 @@ const proxyPath = /^\/api\/v1\/(?:nodes|namespaces\/[^/]+\/(?:pods|services))\/[
  * Sends requests to one API server at a time, and fails over to the next in order. Failing over also breaks
  * the open streams, because a server that fails requests may have stopped reporting changes too. A
  * ServerWatchdog detects dead servers before requests time out. While the servers are slow, all timeouts have a
- * floor, and the client stays with a server that runs for at least that long.
+ * floor, and the client stays with a server that runs for at least twice that long.
  */
 export class ServerPool {
   readonly #platform: Platform;
@@ -95,7 +95,7 @@ export class ServerPool {
       const { faults } = this.#platform;
       if (!idempotent) faults.reach('client.before-write');
       try {
-        const response = await this.#exchangeWith(server, request, this.#withFloor(timeoutMillis));
+        const response = await this.#exchangeWith(server, request, this.withFloor(timeoutMillis));
         if (!idempotent) faults.reach('client.after-write');
         if (faults.rare('client.reconnect'))
           this.#fail(server, new NetworkError('ECONNRESET', 'injected reconnect'));
@@ -126,7 +126,7 @@ export class ServerPool {
     const stream = this.#guard(server, this.#options.watchIdleMillis, signal);
     this.#watchdogOf(server).opening(stream);
     try {
-      const response = await this.#send(server, request, stream, this.#withFloor(timeoutMillis));
+      const response = await this.#send(server, request, stream, this.withFloor(timeoutMillis));
       this.#metrics?.observe(server, request.method, response.status);
       this.#watchdogOf(server).watching(stream);
       if (cannotServe(response.status) && !this.#staysWith(server, request))
@@ -243,7 +243,7 @@ export class ServerPool {
     const { tls, isInProcess, userAgent } = this.#options;
     const { clock } = this.#platform;
     const hasAlternative = this.#servers().length > 1;
-    const timeoutMillis = this.#withFloor(hasAlternative ? probeTimeoutMillis : onlyServerProbeTimeoutMillis);
+    const timeoutMillis = this.withFloor(hasAlternative ? probeTimeoutMillis : onlyServerProbeTimeoutMillis);
     const startMillis = clock.monotonicMillis();
     const request = {
       method: 'GET',
@@ -292,14 +292,15 @@ export class ServerPool {
     }
   }
 
-  #withFloor(timeoutMillis: number): number {
+  /** Returns the timeout, or a longer one while the servers are slow. */
+  withFloor(timeoutMillis: number): number {
     return Math.max(timeoutMillis, this.#slowness.floorMillis);
   }
 
   /** Reports whether the client keeps using a server that runs, but has not served `request`. */
   #staysWith(server: Address, { path }: HttpRequest): boolean {
     const usedMillis = this.#platform.clock.monotonicMillis() - this.#movedAtMillis;
-    return server === this.#current && (usedMillis < this.#slowness.floorMillis || proxyPath.test(path));
+    return server === this.#current && (usedMillis < 2 * this.#slowness.floorMillis || proxyPath.test(path));
   }
 
   #servers(): readonly Address[] {

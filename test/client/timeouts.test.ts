@@ -145,7 +145,8 @@ describe('API servers that are all slow', () => {
   }
 
   it.each([2500, 5000, 9000])('keep a client and renew its Lease if they take %i ms', async (millis) => {
-    const { http, gapMillis } = await overload(millis);
+    const { client, http, gapMillis } = await overload(millis);
+    expect(client.adaptTimeout(1000)).toBeGreaterThan(millis);
     expect(http.requests.filter((request) => request.includes('watch=true')).length).toBeLessThan(10);
     expect(gapMillis).toBeLessThan(timingOf.default.controllers.nodeMonitorGraceMillis);
   });

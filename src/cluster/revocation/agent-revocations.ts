@@ -117,7 +117,9 @@ export class AgentRevocations {
     if (this.#exchanges.has(name)) return;
     const cancel = new AbortController();
     let hasTimedOut = false;
-    const timer = clock.setTimer(requestMillisMax, () => {
+    // A timeout closes the connection, and so costs a slow server another handshake.
+    const timeoutMillis = this.#options.client.adaptTimeout?.(requestMillisMax) ?? requestMillisMax;
+    const timer = clock.setTimer(timeoutMillis, () => {
       hasTimedOut = true;
       cancel.abort();
     });
@@ -137,7 +139,7 @@ export class AgentRevocations {
           if (!(error instanceof NetworkError || error instanceof ExchangeError)) {
             containment.contain('background-task', error, { task: 'revocations' });
           } else if (hasTimedOut || !cancel.signal.aborted) {
-            const problem = hasTimedOut ? `no response within ${requestMillisMax} ms` : error.message;
+            const problem = hasTimedOut ? `no response within ${timeoutMillis} ms` : error.message;
             failures.failed(problem, { mayBeTransient: error instanceof NetworkError });
             onFailure?.();
           }
