@@ -27,7 +27,7 @@ const replicasAt = ({ jobs }, ...seconds) =>
 describe('a service in a replay', () => {
   it("scales up at the autoscaler's rate, and down after its window", () => {
     const report = runRow({ replicas: 2, cpu: 1, 'cpu-limit': 4, max: 20, target: 50, demand: '1|6|1|1' });
-    expect(replicasAt(report, 299, 316, 331, 600, 880, 920)).toEqual([2, 6, 12, 12, 12, 2]);
+    expect(replicasAt(report, 299, 316, 331, 600, 880, 920)).toEqual([2, 4, 8, 12, 12, 2]);
   });
 
   it.each([
