@@ -32,9 +32,13 @@ export function ordinalOf(
  * Reports whether the ordinal is below the rolling update's partition, so that its pod keeps the old
  * template.
  */
-export function keepsOldTemplate({ spec }: StatefulSet, ordinal: number): boolean {
-  const { type = 'RollingUpdate', rollingUpdate } = spec.updateStrategy ?? {};
-  return type === 'RollingUpdate' && ordinal < (spec.ordinals?.start ?? 0) + (rollingUpdate?.partition ?? 0);
+export function keepsOldTemplate(set: StatefulSet, ordinal: number): boolean {
+  return set.spec.updateStrategy?.type !== 'OnDelete' && ordinal < firstUpdatedOrdinalOf(set);
+}
+
+function firstUpdatedOrdinalOf({ spec }: StatefulSet): number {
+  const { rollingUpdate } = spec.updateStrategy ?? {};
+  return (spec.ordinals?.start ?? 0) + (rollingUpdate?.partition ?? 0);
 }
 
 /**
@@ -93,10 +97,10 @@ export function nextSteps(
   }
   if (spec.updateStrategy?.type === 'OnDelete') return { create, remove };
   // As in Kubernetes, the limit and its percentage refer to the pods from the partition on.
-  const { partition = 0, maxUnavailable = 1 } = spec.updateStrategy?.rollingUpdate ?? {};
-  const count = Math.max(0, last - first + 1 - partition);
+  const { maxUnavailable = 1 } = spec.updateStrategy?.rollingUpdate ?? {};
+  const count = Math.max(0, last + 1 - firstUpdatedOrdinalOf(set));
   const updatable = [...byOrdinal]
-    .filter(([ordinal]) => ordinal >= first + partition && ordinal <= last)
+    .filter(([ordinal]) => !keepsOldTemplate(set, ordinal) && ordinal <= last)
     .toSorted(([a], [b]) => b - a)
     .map(([, pod]) => pod);
   const healthy = updatable.filter(isHealthy);
