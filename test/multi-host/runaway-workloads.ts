@@ -125,7 +125,9 @@ export function testRunawayWorkloads(names: readonly string[]): void {
     await cluster.startServer(first, ['--agent']);
     await cluster.processOf(first).waitForOutput('kubelet started', 60_000);
     await writer.progress(200, 60_000);
-    await poll(status).toMatch(/evicting a pod would not help; the largest directories are \S+data-filler-0/);
+    await poll(status).toMatch(
+      /evicting a pod would not help; the largest directories are \S+\/volumes\/pvc-/,
+    );
     await poll(async () => (await status()).match(remedy)?.length).toBe(names.length);
     expect((await writer.stop()).lost).toEqual([]);
     await expectBystanders();

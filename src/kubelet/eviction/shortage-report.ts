@@ -48,7 +48,7 @@ export class ShortageReport {
     const { resource, available } = gauge;
     const holders = findProtectedHolders(gauge, consumers).map(({ pods, used }) => ({ pod: pods[0]!, used }));
     const causes = [
-      `only ${formatUsage(resource, available)} are available, and evicting a pod would not help`,
+      `the node has ${formatUsage(resource, available)} left, and evicting a pod would not help`,
       ...holders.map(
         ({ pod: { metadata }, used }) =>
           `the pod ${metadata.namespace}/${metadata.name} uses ${formatUsage(resource, used)}, but static and system pods are never evicted`,
