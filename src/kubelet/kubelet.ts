@@ -38,7 +38,7 @@ import { ImageCollector } from './node/image-collector.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { NodeLease } from './node/lease.ts';
 import { NodeRegistrar } from './node/registrar.ts';
-import { NodeShutdown, shuttingDown } from './node/shutdown.ts';
+import { NodeShutdown, shuttingDown, waitForAdoption } from './node/shutdown.ts';
 import { PodAdmission } from './pod/admission.ts';
 import { findCopyHold } from './pod/copy-hold.ts';
 import { NodeObjects } from './pod/objects.ts';
@@ -289,6 +289,7 @@ export class Kubelet {
         if (isMachineStopping !== true) return;
         registrar.conditions = () => [shuttingDown];
         registrar.notify();
+        if (requested !== undefined) await waitForAdoption(this.#platform, workers);
         const { isWithdrawn, shutdownGrace } = this.#options;
         const isReleasingVolumes = (): boolean => csi?.isReleasing === true;
         await new NodeShutdown(this.#platform, { workers, isReleasingVolumes, isWithdrawn }).run(

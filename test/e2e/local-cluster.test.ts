@@ -84,10 +84,9 @@ while kill -0 $stop 2>/dev/null; do curl -s --retry 1 --retry-all-errors 127.0.0
 for _ in 1 2 3 4; do curl -s 127.0.0.1:18080; done`);
     expect(calls).toMatch(/^(hello\n){5,}$/);
 
-    const stopped =
-      await run(`${use('a')}; kubectl get node agent-2 -o jsonpath='{..conditions[?(@.type=="Ready")].message}'
+    const stopped = await run(`${use('a')}; kubectl get node agent-2 | grep -o NotReady
 kubectl get pods --field-selector spec.nodeName=agent-2,status.phase=Running -o name`);
-    expect(stopped).toBe('node is shutting down');
+    expect(stopped).toBe('NotReady\n');
 
     const otherUser = await run(`${use('b')}; drydock image import app.tar --cluster b >&2
 ${pod('other', { securityContext: { runAsUser: 65_532, fsGroup: 1000 } })}

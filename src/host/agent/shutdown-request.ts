@@ -12,7 +12,7 @@ const shutdownRequestFile = 'shutdown-request';
 /** It is short, because the user waits for the command, and the servers may be gone. */
 const grace: ShutdownGrace = { totalMillis: 4000, criticalMillis: 2000, withdrawalMillis: 2000 };
 /** Covers all steps of such a shutdown. */
-export const requestedShutdownMillisMax = 25_000;
+export const requestedShutdownMillisMax = 30_000;
 
 /** Runs `stop`, during which the agent in `directory` shuts its node down if it gets SIGTERM. */
 export async function withShutdownRequest(directory: string, stop: () => Promise<void>): Promise<void> {

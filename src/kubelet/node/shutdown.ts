@@ -17,6 +17,7 @@ const propagationMillis = 1000;
 const unmountMillisMax = 5000;
 /** The time to report the node, and the pods that were killed at the end of their grace period. */
 const reportMillisMax = 1500;
+const adoptionMillisMax = 5000;
 const rejectionDelayMillis = { base: 1000, max: 30_000 };
 
 const message = 'Pod was terminated in response to imminent node shutdown.';
@@ -35,6 +36,12 @@ interface StoppingNode {
   readonly workers: PodWorkers;
   readonly isReleasingVolumes: () => boolean;
   readonly isWithdrawn: ((pods: readonly Pod[]) => boolean) | undefined;
+}
+
+/** Waits until a kubelet that has just started knows its pods, because it can report only those as stopped. */
+export async function waitForAdoption({ clock }: Platform, workers: PodWorkers): Promise<void> {
+  const endMillis = clock.monotonicMillis() + adoptionMillisMax;
+  while (!workers.hasConfirmedReadiness && clock.monotonicMillis() < endMillis) await clock.sleep(pollMillis);
 }
 
 export class NodeShutdown {
