@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rmdir } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -38,4 +39,17 @@ it('drops the output that a full disk rejects, and continues after it', requires
   const log = await resumeLog(platform, directory, program);
   const { stdout } = await finishLog(platform, directory, program, log);
   expect(rangesOf(stdout)).toEqual(['1-1', expect.stringContaining('output was dropped here'), 'end']);
+});
+
+it('reports that a full disk has rejected the last output of a program', requires('namespaces'), async () => {
+  const { platform, directory, close } = await osWorld();
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'test', directory]);
+  onTestFinished(() => (execFileSync('umount', ['-l', directory]), close()));
+  const script = 'cat /dev/zero >full 2>/dev/null; echo fatal >&2; exit 1';
+  const program = await platform.processes.launch(scriptIn(directory, script));
+  await expect.poll(() => existsSync(join(directory, 'stderr.end')), { timeout: 10_000 }).toBe(true);
+  await rm(join(directory, 'full'));
+  const log = await resumeLog(platform, directory, program);
+  const { stderr } = await finishLog(platform, directory, program, log);
+  expect(rangesOf(stderr)).toEqual([expect.stringContaining('output was dropped here')]);
 });

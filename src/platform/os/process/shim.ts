@@ -7,7 +7,8 @@ const holdSeconds = 5;
 /**
  * Defines `keep STREAM SEGMENT`, which copies its input to that stream's segments. `dd` writes each read at once,
  * which `head` does not, but its `count` is in reads, so `wc` measures the segment. After a failed write, `keep`
- * drains the input for a moment, and skips a number.
+ * skips a number and drains the input for a moment. It creates the next segment first, so that the reader finds the
+ * gap even if no output follows.
  */
 const keepScript = `
 advance() {
@@ -32,6 +33,7 @@ keep() {
         advance "$1"
         advance "$1"
         failed=$segment
+        true 2>/dev/null >>"$1.$segment"
       fi
       timeout 0.1 cat >/dev/null && break
       [ -e report ] || break
