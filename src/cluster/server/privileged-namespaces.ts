@@ -9,7 +9,7 @@
  */
 
 import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
-import { enforceLabel, privilegedLabels, violationsOf } from '../../api/pod-security/policy.ts';
+import { enforceLabel, policyOf, privilegedLabels, violationsOf } from '../../api/pod-security/policy.ts';
 import { podToCheck } from '../../api/pod-security/violations.ts';
 import { podOrTemplateOf } from '../../api/pods/template-path.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
@@ -74,7 +74,7 @@ export async function labelPrivilegedNamespaces(server: UpgradedServer): Promise
   for (const namespace of (await client.resource(namespaces).list()).items) {
     if (!defaultsToBaseline(namespace, podSecurity)) continue;
     const { name, resourceVersion: unchanged } = namespace.metadata;
-    const names = await findViolators(client, name, pending === undefined ? kinds : [pods], podSecurity);
+    const names = await findViolators(client, namespace, pending === undefined ? kinds : [pods], podSecurity);
     if (names.length === 0) continue;
     const more = names.length > namedWorkloadsMax ? ` and ${names.length - namedWorkloadsMax} more` : '';
     const workloads = names.slice(0, namedWorkloadsMax).join(', ') + more;
@@ -111,15 +111,17 @@ async function readProgress(client: ApiClient) {
 /** Returns the names of a namespace's workloads that violate `baseline`, without those that another one owns. */
 async function findViolators(
   client: ApiClient,
-  namespace: string,
+  { metadata: { name: namespace, labels } }: ApiObject,
   searched: typeof kinds,
   podSecurity: PodSecurityOptions | undefined,
 ): Promise<readonly string[]> {
-  const standard = { level: 'baseline', version: podSecurity?.defaults.enforce.version ?? 'latest' } as const;
+  const standard = policyOf({ ...labels, [enforceLabel]: 'baseline' }, podSecurity?.defaults).enforce;
   const found: { readonly resource: string; readonly metadata: ApiObject['metadata'] }[] = [];
   for (const kind of searched) {
     for (const object of (await client.resource<ApiObject>(kind).list({ namespace })).items) {
-      const pod = podToCheck(podOrTemplateOf(kind, object));
+      const { annotations, spec } = podToCheck(podOrTemplateOf(kind, object));
+      // A replacement has none of the ephemeral containers that `kubectl debug` has left in a pod.
+      const pod = { annotations, spec: { ...spec, ephemeralContainers: [] } };
       if (podSecurity?.exemptions.runtimeClasses.includes(textOf(pod.spec['runtimeClassName']))) continue;
       if (isActive(object) && violationsOf(standard, pod).length > 0)
         found.push({ resource: kind.resource, metadata: object.metadata });

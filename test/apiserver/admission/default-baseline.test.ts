@@ -120,6 +120,30 @@ describe('an upgrade', () => {
     expect(await upgrade('h1')).toEqual(['a: deployments/web, pods/bare']);
   });
 
+  it('does not label a namespace for a container of kubectl debug', async () => {
+    const { h, upgrade } = await startOld();
+    await h.must('POST', podsOf('a'), pod('p', { spec: ordinary }));
+    const securityContext = { capabilities: { add: ['SYS_PTRACE'] } };
+    const spec = { ephemeralContainers: [{ name: 'debugger', image: 'box:1', securityContext }] };
+    expect((await h.patch(`${podsOf('a')}/p/ephemeralcontainers`, { spec })).status).toBe(200);
+    expect(await upgrade('h1')).toEqual([]);
+  });
+
+  it('checks the workloads against the version that their namespace names', async () => {
+    const { h, upgrade } = await startOld();
+    const sysctls = [{ name: 'net.ipv4.tcp_keepalive_time', value: '60' }];
+    const probed = { ...container, livenessProbe: { tcpSocket: { host: 'db', port: 1 } } };
+    await h.must(
+      'POST',
+      deploymentsOf('a'),
+      deployment('web', { ...ordinary, securityContext: { sysctls } }),
+    );
+    await h.must('POST', deploymentsOf('b'), deployment('web', { containers: [probed] }));
+    const metadata = { labels: { [`${enforce}-version`]: 'v1.25' } };
+    for (const name of ['a', 'b']) await h.patch(`/api/v1/namespaces/${name}`, { metadata });
+    expect(await upgrade('h1')).toEqual(['a: deployments/web']);
+  });
+
   it('counts the pods that an old server admitted later, but no later template, and ends', async () => {
     const { h, members, upgrade } = await startOld();
     expect(await upgrade('h1')).toEqual([]);
