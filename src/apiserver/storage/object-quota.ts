@@ -17,6 +17,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { noSpaceError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
+import { serviceAccountOf, serviceAccountUser } from '../authentication/well-known-users.ts';
 import { isComponent } from '../limits/controller-users.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { ControllerReserve, type Dependent } from './controller-reserve.ts';
@@ -24,7 +25,13 @@ import { EventQuota } from './event-quota.ts';
 import { usageOf, type Usage } from './object-usage.ts';
 
 /** What small writes may add to a full store, as parts of the quota. Each kind leaves room for the next. */
-const reserveShares = { systemCreation: 0.025, update: 0.05, essentialUpdate: 0.075 };
+const reserveShares = {
+  creation: 0,
+  leaseCreation: 0.0125,
+  systemCreation: 0.025,
+  update: 0.05,
+  essentialUpdate: 0.075,
+};
 const smallWriteBytesMax = 32 * 1024;
 /** From here on, `drydock status` names the largest objects. */
 const reportedShare = 0.9;
@@ -125,19 +132,7 @@ export class ObjectQuota {
     const share = this.#shareAfter(before, resource, write);
     if (share <= 1) this.#controllerReserve.reset();
     const spentShare = Math.max(0, Math.min(this.#spentShare + share - this.#shareOf(before), share - 1));
-    // Servers that start, nodes that join and the removal of volumes create such objects.
-    const isOfSystem = namespace === '' || namespace.startsWith('kube-') || resource.resource === 'leases';
-    const isEssential = isDeleting || essentialResources.has(name);
-    const { systemCreation, update, essentialUpdate } = reserveShares;
-    const reserve = !isSmall
-      ? 0
-      : isUpdate
-        ? isEssential
-          ? essentialUpdate
-          : update
-        : isOfSystem
-          ? systemCreation
-          : 0;
+    const reserve = isSmall ? reserveShares[purposeOf(name, write)] : 0;
     if (share > 1 && !isUpdate && isComponent(user) && dependentResources.has(name)) {
       const created = { object, share: this.#shareOf(usageOf(resource, bytes)) };
       if (this.#controllerReserve.take(created, this.#findDependents(namespace))) return;
@@ -181,7 +176,9 @@ export class ObjectQuota {
   }
 
   #admitEvent(resource: Resource, write: Write): void {
-    const user = write.user.name;
+    // A tenant can create any number of service accounts, so those of a namespace count as one user.
+    const account = isComponent(write.user) ? undefined : serviceAccountOf(write.user.name);
+    const user = account === undefined ? write.user.name : serviceAccountUser(account.namespace, '*');
     const { storedBytes, memoryBytes } = usageOf(resource, write.bytes);
     const fits = this.#events.take({
       user,
@@ -261,6 +258,15 @@ export class ObjectQuota {
     }
     return largest;
   }
+}
+
+function purposeOf(resource: string, { object, previous }: Write): keyof typeof reserveShares {
+  const { namespace = '', deletionTimestamp } = object.metadata;
+  if (previous !== undefined)
+    return deletionTimestamp !== undefined || essentialResources.has(resource) ? 'essentialUpdate' : 'update';
+  // Servers that start, nodes that join and the removal of volumes create such objects.
+  if (namespace === '' || namespace.startsWith('kube-')) return 'systemCreation';
+  return resource === 'leases.coordination.k8s.io' ? 'leaseCreation' : 'creation';
 }
 
 function isEvent({ group, resource }: Resource): boolean {

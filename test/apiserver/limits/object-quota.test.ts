@@ -210,3 +210,17 @@ it.each(quotas)('lets controllers replace pods beyond %s, whatever a tenant does
   const subsets = [{ addresses: [{ ip: '10.0.0.1' }] }];
   await h.must('PUT', `${shop}/endpoints/db`, { metadata: { name: 'db' }, subsets }, controller);
 });
+
+it("leaves room for the system beside a tenant's service accounts and Leases", async () => {
+  const h = await start(quotas[0][1]);
+  await repeat((i) => h.call('POST', events, event(`a${i}`), as(`system:serviceaccount:default:a${i}`)));
+  const scheduler = as('system:kube-scheduler');
+  for (let i = 0; i < 10; i++) await h.must('POST', events, event(`useful-${i}`), scheduler);
+  await fill(h, 'large');
+  await fill(h, 'medium', 10_000);
+  await fill(h, 'small', 1);
+  const create = (namespace, name) =>
+    h.call('POST', leases.replace('kube-system', namespace), { metadata: { name } });
+  expect((await repeat((i) => create('default', `tenant-${i}`))).count).toBeGreaterThan(0);
+  expect((await create('kube-node-lease', 'a-node-that-joins')).status).toBe(201);
+});
