@@ -9,6 +9,7 @@ import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 import { findTool, lastReleaseCommit } from '../tools.ts';
+import { testNeighbours } from './neighbours.ts';
 import { testOneHistory } from './one-history.ts';
 import { Writer } from './test-cluster.ts';
 
@@ -220,5 +221,11 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
 });
 
 // The rotations of CI have no room for another cluster.
-if (isThorough)
+if (isThorough) {
   describe('three servers', { ...requires('systemd-hosts', 'archive', 'kubectl'), timeout }, testOneHistory);
+  describe(
+    'the neighbours of a database',
+    { ...requires('systemd-hosts', 'archive', 'release', 'kubectl', 'workloads'), timeout },
+    testNeighbours,
+  );
+}

@@ -1,4 +1,4 @@
-# The workloads of neighbours.test.ts. No namespace has a Pod Security label.
+# The workloads of neighbours.ts. No namespace has a Pod Security label.
 apiVersion: v1
 kind: Namespace
 metadata: { name: shop }

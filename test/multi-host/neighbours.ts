@@ -1,31 +1,28 @@
 /**
  * A database and a site keep serving through an upgrade, and beside workloads and hosts that misbehave. The tests are
- * consecutive steps. Thorough mode keeps each fault for five minutes.
+ * consecutive steps.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
-import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
 import { findTool, lastReleaseCommit, toolCache } from '../tools.ts';
 import { copyRelease, releaseDirectory } from './release-install.ts';
 
-const timeout = 900_000;
+const timeout = 600_000;
 const polling = { timeout: 180_000, interval: 1000 };
-const faultMillis = isThorough ? 300_000 : 20_000;
+const faultMillis = 300_000;
 const [virtualIp, poolIp] = ['10.77.0.100', '10.77.0.101'];
 const data = '/var/lib/drydock/server';
 const postgres = join(toolCache, 'workloads/postgres');
-const needs = requires('systemd-hosts', 'archive', 'release', 'kubectl', 'workloads');
 
-describe('the neighbours of a database', { ...needs, timeout }, () => {
+export function testNeighbours() {
   let hosts, h1, h3, outside, servers, containers, images;
   let isLoaded = true;
   const calls = { database: { ok: 0, failures: [] }, site: { ok: 0, failures: [] } };
@@ -158,7 +155,7 @@ describe('the neighbours of a database', { ...needs, timeout }, () => {
     );
     const status = await eventually(h1, '{ drydock status || :; } | grep /var/lib/runaway');
     console.log(status);
-    await sleep(Math.min(faultMillis, 60_000));
+    await sleep(60_000);
     await expectServing();
   });
 
@@ -236,7 +233,7 @@ describe('the neighbours of a database', { ...needs, timeout }, () => {
   });
 
   // The result depends on the speed of the machine's cores.
-  it.runIf(isThorough)('keep the API and the nodes up on a tenth of a core each', async () => {
+  it('keep the API and the nodes up on a tenth of a core each', async () => {
     const setQuota = (micros) => {
       for (const directory of servers.flatMap((host) => host.cgroupDirectories()))
         for (const [name, value] of [
@@ -265,4 +262,4 @@ describe('the neighbours of a database', { ...needs, timeout }, () => {
     expect(failed.length / writes.length).toBeLessThanOrEqual(0.1);
     expect(await listContainers()).toEqual(containers);
   });
-});
+}
