@@ -25,6 +25,7 @@ const postgres = join(toolCache, 'workloads/postgres');
 export function testNeighbours() {
   let hosts, h1, h3, outside, servers, containers, images;
   let isLoaded = true;
+  let pauseMillis = 250;
   const calls = { database: { ok: 0, failures: [] }, site: { ok: 0, failures: [] } };
 
   const run = (host, script) =>
@@ -49,7 +50,7 @@ export function testNeighbours() {
       const { code, stderr } = await run(outside, script);
       if (code === 0) calls[name].ok++;
       else calls[name].failures.push(`${new Date().toISOString()} ${code} ${stderr}`);
-      await sleep(250);
+      await sleep(pauseMillis);
     }
   }
   /** Expects that calls still succeed, that none has failed since the last time, and that no container has restarted. */
@@ -242,7 +243,7 @@ export function testNeighbours() {
         ])
           if (existsSync(join(directory, name))) writeFileSync(join(directory, name), String(value));
     };
-    isLoaded = false;
+    pauseMillis = 2000;
     const transitions =
       'kubectl get nodes -o jsonpath=\'{..conditions[?(@.type=="Ready")].lastTransitionTime} {..conditions[?(@.type=="Ready")].status}\'';
     await eventually(h1, 'kubectl wait --for=condition=Ready nodes --all --timeout 10s');
@@ -260,6 +261,6 @@ export function testNeighbours() {
     await sleep(10_000);
     expect(await eventually(outside, transitions)).toBe(before);
     expect(failed.length / writes.length).toBeLessThanOrEqual(0.1);
-    expect(await listContainers()).toEqual(containers);
+    await expectServing();
   });
 }
