@@ -53,7 +53,7 @@ function start(run, respond?) {
 
 function agent(platform, signal) {
   const servers = () => [{ host: 'server', port: 6443 }];
-  return new AgentRevocations(platform, { host, settings: {}, servers }).run(signal);
+  return new AgentRevocations(platform, { host, settings: {}, client: {}, servers }).run(signal);
 }
 
 describe("an agent's poll for revocations", () => {

@@ -117,8 +117,8 @@ it.each([
 });
 
 it('names the claim or the scheduler that an unscheduled pod waits for', async () => {
-  const { reasonOf } = await examine(shared);
+  const { causes } = await examine(shared);
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'x' } }];
-  expect(reasonOf(object({ volumes }))).toMatch(/^its claim x is pending: .*ReadWriteMany/);
-  expect(reasonOf(object({ schedulerName: 'typo' }))).toBe('the scheduler typo has not placed it yet');
+  expect(causes.ofPod(object({ volumes }))).toMatch(/^its claim x is pending: .*ReadWriteMany/);
+  expect(causes.ofPod(object({ schedulerName: 'typo' }))).toBe('the scheduler typo has not placed it yet');
 });

@@ -2,6 +2,7 @@
 
 import type { Node } from '../../api/types/node.ts';
 import { knownKubeletAddress } from '../../apiserver/kubelets/kubelet-address.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -9,7 +10,7 @@ import { ignoredEvents } from '../../platform/streams.ts';
 
 /** It covers two retransmissions of the SYN. */
 const probeMillisMax = 3500;
-const concurrentProbesMax = 64;
+const concurrentProbesMax = defineLimit('cluster.concurrent-fence-probes', 64, [1, 2]);
 
 export class StoppedHosts {
   readonly #platform: Platform;
@@ -23,7 +24,7 @@ export class StoppedHosts {
   /** Probes the hosts of `stopped`, and drops the records of all others. */
   async probe(stopped: readonly Node[]): Promise<void> {
     const seen = new Map<string, number>();
-    await inParallel(stopped, concurrentProbesMax, async (node) => {
+    await inParallel(stopped, concurrentProbesMax.value, async (node) => {
       const { uid } = node.metadata;
       const before = (await this.#responds(node)) ? undefined : this.#seenAtMillis.get(uid);
       seen.set(uid, before ?? this.#platform.clock.monotonicMillis());
