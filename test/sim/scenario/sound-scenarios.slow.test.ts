@@ -172,7 +172,11 @@ describe('the remedy of an outage', () => {
     ['a low limit', withMemory('2Gi', { limits: { memory: '1Gi' } }), /^raise the memory limit/],
     [
       'a full disk',
-      { timeline: [{ at: '6s', disk: { host: 'agents', room: '1GiB' } }] },
+      {
+        behaviours: [
+          { image: 'web', ready: '1s', uses: { disk: [{ use: '1Mi' }, { at: '6s', use: '95Gi' }] } },
+        ],
+      },
       /^free space on the node's disk/,
     ],
     [
