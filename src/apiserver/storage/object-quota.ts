@@ -178,7 +178,7 @@ export class ObjectQuota {
   #admitEvent(resource: Resource, write: Write): void {
     // A tenant can create any number of service accounts, so those of a namespace count as one user.
     const account = isComponent(write.user) ? undefined : serviceAccountOf(write.user.name);
-    const user = account === undefined ? write.user.name : serviceAccountUser(account.namespace, '*');
+    const user = account === undefined ? write.user.name : serviceAccountUser({ ...account, name: '*' });
     const { storedBytes, memoryBytes } = usageOf(resource, write.bytes);
     const fits = this.#events.take({
       user,

@@ -122,7 +122,7 @@ async function findViolators(
       const { annotations, spec } = podToCheck(podOrTemplateOf(kind, object));
       // A replacement has none of the ephemeral containers that `kubectl debug` has left in a pod.
       const pod = { annotations, spec: { ...spec, ephemeralContainers: [] } };
-      if (podSecurity?.exemptions.runtimeClasses.includes(textOf(pod.spec['runtimeClassName']))) continue;
+      if (podSecurity?.exemptions.runtimeClasses.includes(textOf(spec['runtimeClassName']))) continue;
       if (isActive(object) && violationsOf(standard, pod).length > 0)
         found.push({ resource: kind.resource, metadata: object.metadata });
     }

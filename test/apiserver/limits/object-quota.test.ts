@@ -214,8 +214,8 @@ it.each(quotas)('lets controllers replace pods beyond %s, whatever a tenant does
 it("leaves room for the system beside a tenant's service accounts and Leases", async () => {
   const h = await start(quotas[0][1]);
   await repeat((i) => h.call('POST', events, event(`a${i}`), as(`system:serviceaccount:default:a${i}`)));
-  const scheduler = as('system:kube-scheduler');
-  for (let i = 0; i < 10; i++) await h.must('POST', events, event(`useful-${i}`), scheduler);
+  for (const [i, user] of ['system:kube-scheduler', 'system:serviceaccount:other:a'].entries())
+    for (let j = 0; j < 3; j++) await h.must('POST', events, event(`useful-${i}-${j}`), as(user));
   await fill(h, 'large');
   await fill(h, 'medium', 10_000);
   await fill(h, 'small', 1);
