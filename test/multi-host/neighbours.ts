@@ -24,7 +24,7 @@ const postgres = join(toolCache, 'workloads/postgres');
 
 export function testNeighbours() {
   let hosts, h1, h3, outside, servers, containers, images;
-  let isLoaded = true;
+  const load = new AbortController();
   let pauseMillis = 250;
   const calls = { database: { ok: 0, failures: [] }, site: { ok: 0, failures: [] } };
 
@@ -46,7 +46,7 @@ export function testNeighbours() {
     (await onAll("pgrep -f '^(postgres -c|nginx: master|sleep 7777)' || :")).join(' ').match(/\d+/g);
 
   async function keepCalling(name, script) {
-    while (isLoaded) {
+    while (!load.signal.aborted) {
       const { code, stderr } = await run(outside, script);
       if (code === 0) calls[name].ok++;
       else calls[name].failures.push(`${new Date().toISOString()} ${code} ${stderr}`);
@@ -111,7 +111,7 @@ export function testNeighbours() {
   }, timeout);
 
   afterAll(async () => {
-    isLoaded = false;
+    load.abort();
     await sleep(1000);
     await hosts?.close();
     rmSync(images, { recursive: true, force: true });
@@ -173,11 +173,12 @@ export function testNeighbours() {
     };
     const flood = `curl -s -o /dev/null -w '%{http_code}\\n' --cert client-certificate --key client-key --cacert certificate-authority \\
       -H content-type:application/json -d '${JSON.stringify(event)}' 'https://${virtualIp}:6443/api/v1/namespaces/shop/events?timeout=[100-599]s' -o /dev/null`;
-    let [isFlooding, sent] = [true, 0];
+    const stop = new AbortController();
+    let sent = 0;
     const flooding = (async () => {
-      for (; isFlooding; sent += 500) await succeed(outside, `${flood} >/dev/null`);
+      for (; !stop.signal.aborted; sent += 500) await succeed(outside, `${flood} >/dev/null`);
     })();
-    onTestFinished(() => ((isFlooding = false), flooding));
+    onTestFinished(() => (stop.abort(), flooding));
     // These are 54 MB, which is more than the store's quota on hosts of this size.
     await expect.poll(() => sent, { ...polling, timeout: 600_000 }).toBeGreaterThanOrEqual(6000);
     await succeed(
