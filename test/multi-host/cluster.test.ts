@@ -189,7 +189,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     const search = ['exec', 'talker', '--', 'find', '/var', '-type', 'f'];
     expect(await run(search)).toMatchObject({ code: 0, stdout: '' });
     expect((await run(['run', '-n', 'kube-public', 'reader', '--image', 'host'])).stderr).toContain(
-      'outside a privileged namespace',
+      'namespace kube-public pod-security.kubernetes.io/enforce=privileged',
     );
     const forward = h1.start(kubectl!, [...flags, 'port-forward', 'talker', '9080:8080']);
     await forward.waitForOutput('Forwarding from 127.0.0.1:9080');
