@@ -295,6 +295,8 @@ export function testAcceptance(runtime: 'OCI' | 'containerd') {
       }
 
       it('starts the workloads', async () => {
+        // nginx has a host port.
+        await kubectl('label', 'namespace', 'default', 'pod-security.kubernetes.io/enforce=privileged');
         await kubectl('apply', '--filename', join(import.meta.dirname, 'acceptance.yaml'));
         // Only h2 has the image.
         await kubectl('cordon', '--selector=kubernetes.io/hostname!=h2');
