@@ -227,7 +227,7 @@ export function calculateStatus(
   };
 }
 
-/** Of several pods of one node, a bound pod counts before a pending one, and then the older one. */
+/** Orders the pods of one node: bound pods before pending ones, and then older pods first. */
 function byPrecedence(a: Pod, b: Pod): number {
   return Number(a.spec.nodeName === undefined) - Number(b.spec.nodeName === undefined) || oldestFirst(a, b);
 }
