@@ -22,9 +22,10 @@ const hostAndBelow = [
 ];
 
 /** The core layers of sim/, lowest first. */
-const simLayers = 'engine manifests cluster checks scenario search view runner test-control-plane live'
-  .split(' ')
-  .map((name) => `sim/${name}`);
+const simLayers =
+  'engine manifests cluster checks scenario search view runner test-control-plane test-hosts live'
+    .split(' ')
+    .map((name) => `sim/${name}`);
 const simBelow = (layer: string) => simLayers.slice(0, simLayers.indexOf(layer));
 const simulated = [...components, 'src/cluster'];
 const core = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
@@ -70,7 +71,8 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/network-policy': inSrc('client api linux platform'),
   'src/cluster': components,
   'src/host': hostAndBelow,
-  'src/cli': allButCli,
+  'src/maelstrom': inSrc('etcd host platform platform/os'),
+  'src/cli': [...allButCli, 'src/maelstrom'],
   'src/tools': inSrc('host'),
   'sim/engine': inSrc('platform wal mvcc etcd proxy cluster'),
   'sim/manifests': [...simBelow('sim/manifests'), ...simulated],
@@ -81,6 +83,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/view': [...simBelow('sim/view'), ...simulated, 'src/page'],
   'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform')],
   'sim/test-control-plane': [...simBelow('sim/test-control-plane'), ...hostAndBelow],
+  'sim/test-hosts': ['sim/engine', ...hostAndBelow],
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
   'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler controllers client api platform host')],
   ...Object.fromEntries(
@@ -93,21 +96,26 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/envtest': core,
   'bench/plan': core,
   'bench/performance': allButCli,
+  'bench/conformance': ['sim/test-hosts', ...hostAndBelow],
+  'bench/soak': core,
   'bench/coverage': ['src/api', 'sim/runner', 'sim/swarm', 'sim/swarm/runner'],
   'bench/mutants': [...simBelow('sim/test-control-plane'), 'sim/swarm', 'sim/swarm/runner', 'src/host'],
 };
 
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
-  ...inSrc('platform/os platform/browser host cli tools'),
+  ...inSrc('platform/os platform/browser host maelstrom cli tools'),
   ...featureRunners,
   'sim/runner',
   'sim/test-control-plane',
   'sim/envtest',
   'bench/plan',
+  'sim/test-hosts',
   'sim/live',
   'bench/scheduling',
   'bench/performance',
+  'bench/conformance',
+  'bench/soak',
   'bench/coverage',
   'bench/mutants',
 ]);
@@ -309,6 +317,7 @@ describe('the checks', () => {
     ['bench/scheduling/a.ts', "import { computePlan } from '../plan/plan.ts';"],
     ['sim/unknown/a.ts', ''],
     ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
+    ['sim/test-hosts/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['src/unknown/a.ts', ''],
   ])('reject %s with: %s', (file, text) => {
     expect(findViolations(file, text)).toHaveLength(1);

@@ -2,10 +2,10 @@ import type { HostFaultCommands, TargetHost } from '../engine/fault-target.ts';
 import type { FaultHits } from '../engine/core/fault-hits.ts';
 import { assert } from '../../src/base/assert.ts';
 import type { JoinToken } from '../../src/cluster/join/join-token.ts';
-import { flushAndAwaitRepair } from './test-hosts/host-faults.ts';
-import type { HostProcess } from './test-hosts/host-process.ts';
-import type { Launched } from './test-hosts/hosted-cluster.ts';
-import type { TestHost } from './test-hosts/test-host.ts';
+import { flushAndAwaitRepair } from '../test-hosts/host-faults.ts';
+import type { HostProcess } from '../test-hosts/host-process.ts';
+import type { Launched } from '../test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../test-hosts/test-host.ts';
 
 /** The time allowed for a graceful shutdown. */
 const stopMillisMax = 20_000;

@@ -1,7 +1,7 @@
 import { assert } from '../../src/base/assert.ts';
 import type { TargetPath } from '../engine/fault-target.ts';
 import type { PathFaults, RecurringFault } from '../engine/network/path.ts';
-import type { TestHost } from './test-hosts/test-host.ts';
+import type { TestHost } from '../test-hosts/test-host.ts';
 
 /**
  * The network path from one test host to another. The switch between them drops its packets. For TCP, a

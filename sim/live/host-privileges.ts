@@ -11,7 +11,7 @@ import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { FaultSupport, requireFaults } from './faults/fault-support.ts';
 import { hasSharedClaims } from './local-plan.ts';
-import { missingForHosts } from './test-hosts/test-hosts.ts';
+import { missingForHosts } from '../test-hosts/test-hosts.ts';
 
 /**
  * Returns the IDs of the user namespace, or none if the hosts need none. `notes` lists what the run loses by it.

@@ -32,10 +32,10 @@ import type { DiskLock } from '../../src/platform/disk.ts';
 import { findLockHolder, lockDirectory } from '../../src/platform/os/disk/directory-lock.ts';
 import { serveMachineLoopback } from '../../src/platform/os/net/machine-loopback.ts';
 import type { TlsMaterial } from '../../src/platform/os/net/tls.ts';
-import { HostDisk } from './test-hosts/host-disk.ts';
-import { HostGroup } from './test-hosts/host-group.ts';
-import type { HostProcess } from './test-hosts/host-process.ts';
-import { TestHost } from './test-hosts/test-host.ts';
+import { HostDisk } from '../test-hosts/host-disk.ts';
+import { HostGroup } from '../test-hosts/host-group.ts';
+import type { HostProcess } from '../test-hosts/host-process.ts';
+import { TestHost } from '../test-hosts/test-host.ts';
 
 const directoryPrefix = 'drydock-cluster-';
 /** A disk takes space only as it is written. Images are not on it. */

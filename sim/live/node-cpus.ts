@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { UserError } from '../../src/base/user-error.ts';
 import { milliOf } from '../../src/kubelet/container/resources.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import type { TestHost } from './test-hosts/test-host.ts';
+import type { TestHost } from '../test-hosts/test-host.ts';
 
 /** The kernel's least quota, in millicores. */
 const millisMin = 10;

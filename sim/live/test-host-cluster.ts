@@ -50,11 +50,11 @@ import { RealTimeTarget } from './real-time-target.ts';
 import { installStandIns, standInMounts } from './stand-in/admission-policy.ts';
 import { Orders } from './stand-in/orders.ts';
 import { StoreView } from './store-view.ts';
-import { expireAgentCertificates } from './test-hosts/host-faults.ts';
-import type { HostGroup } from './test-hosts/host-group.ts';
-import type { HostProcess } from './test-hosts/host-process.ts';
-import { apiPort } from './test-hosts/hosted-cluster.ts';
-import type { TestHost } from './test-hosts/test-host.ts';
+import { expireAgentCertificates } from '../test-hosts/host-faults.ts';
+import type { HostGroup } from '../test-hosts/host-group.ts';
+import type { HostProcess } from '../test-hosts/host-process.ts';
+import { apiPort } from '../test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../test-hosts/test-host.ts';
 
 /** This socket is on the host's disk, so it can be reached from outside regardless of network faults. */
 const storeSocket = '/var/lib/etcd.sock';

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { parseOptions, suiteCommand } from '../../sim/live/conformance/options.ts';
-import { runUntilStalled } from '../../sim/live/conformance/suite-process.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { parseOptions, suiteCommand } from '../../bench/conformance/options.ts';
+import { runUntilStalled } from '../../bench/conformance/suite-process.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { shellLayer } from '../kubelet/runtime/image-runtimes.ts';
 import {
   registryConfig,

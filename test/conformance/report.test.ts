@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import { summarizeReport } from '../../sim/live/conformance/report.ts';
+import { summarizeReport } from '../../bench/conformance/report.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-report-'));
 const file = join(directory, 'report.json');

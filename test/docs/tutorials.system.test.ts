@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 
 import { copyRelease, releaseDirectory } from '../multi-host/release-install.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';

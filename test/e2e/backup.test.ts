@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { stringify } from 'yaml';
 
-import { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
+import { HostProcess } from '../../sim/test-hosts/host-process.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { configMaps, secrets } from '../../src/client/resources.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { TestCluster } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { oneOf } from '../thorough.ts';

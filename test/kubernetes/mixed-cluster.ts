@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { must } from '../../src/base/assert.ts';
-import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import type { HostProcess } from '../../sim/test-hosts/host-process.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { kubeconfigOf } from '../e2e/apiserver-process.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import type { HostProcess } from '../../sim/test-hosts/host-process.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import { tlsFiles } from '../../src/platform/os/net/tls.ts';
 import { call, eventually, type CallOptions } from '../e2e/etcd-tools.ts';
 

@@ -6,8 +6,8 @@ import { readdirSync, writeFileSync } from 'node:fs';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import type { HostProcess } from '../../sim/test-hosts/host-process.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { withVersion } from '../../src/host/files/directory-format.ts';
 import { drydock as program } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';

@@ -10,7 +10,7 @@ import { copyFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { release as kernelVersion } from 'node:os';
 import { join } from 'node:path';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { assert, must } from '../../src/base/assert.ts';
 import { root } from '../ci/projects.ts';
 import { eventually } from '../e2e/etcd-tools.ts';

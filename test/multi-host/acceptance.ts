@@ -16,10 +16,10 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import { apiPort, HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
 import { copyRelease, runInstallScript } from './release-install.ts';
 import { TenantLoad } from './tenant-load.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';

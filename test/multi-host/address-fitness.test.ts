@@ -1,14 +1,9 @@
 /** A pool's addresses beside a machine with a firewall, during an upgrade, on unfit holders, and without servers. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { findHolders, flushArpCache, holderFaults, runNft } from '../../sim/live/test-hosts/holder-faults.ts';
-import {
-  Caller,
-  createWebService,
-  servingWebPods,
-  webPort,
-} from '../../sim/live/test-hosts/service-calls.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { findHolders, flushArpCache, holderFaults, runNft } from '../../sim/test-hosts/holder-faults.ts';
+import { Caller, createWebService, servingWebPods, webPort } from '../../sim/test-hosts/service-calls.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { configMaps, leases, nodes, services } from '../../src/client/resources.ts';
 import { poolConfigMap } from '../../src/controllers/network/address-pool.ts';

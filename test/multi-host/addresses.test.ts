@@ -1,7 +1,7 @@
 /** The addresses that hosts choose without flags, and joins with addresses that cannot work. */
 import { describe, expect, it, vi } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { nodes } from '../../src/client/resources.ts';
 import { requires } from '../requirements.ts';
 import { TestCluster } from './test-cluster.ts';

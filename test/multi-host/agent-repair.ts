@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 
-import { expireAgentCertificates } from '../../sim/live/test-hosts/host-faults.ts';
+import { expireAgentCertificates } from '../../sim/test-hosts/host-faults.ts';
 import { findApiServers } from '../../src/cluster/api-servers.ts';
 import { networkPolicies, nodes, pods, services } from '../../src/client/resources.ts';
 import { drydock } from '../e2e/live-cluster.ts';

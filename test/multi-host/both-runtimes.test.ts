@@ -1,7 +1,7 @@
 /** These suites share a server, an agent with the embedded runtime, and one with the documented containerd setup. */
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { nodes } from '../../src/client/resources.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';

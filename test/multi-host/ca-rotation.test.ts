@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { certificateBlocks } from '../../src/base/pem.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { configMaps, nodes, pods, secrets } from '../../src/client/resources.ts';

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { hasCpuQuotas } from '../../sim/live/node-cpus.ts';
-import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { adminKubeconfig } from '../../sim/test-hosts/hosted-cluster.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { cgroupParentOf } from '../../src/kubelet/container/resources.ts';
 import { requires } from '../requirements.ts';

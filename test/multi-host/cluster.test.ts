@@ -18,8 +18,8 @@ import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { TestCluster, Writer } from './test-cluster.ts';
-import type { Output, TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import type { Output, TestHost } from '../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 
 const greeter = `require('node:http').createServer((_, response) => response.end('welcome')).listen(8080)`;
 /** Requests a Service by name over a new connection every 100 ms, and prints each result as JSON. */

@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
-import { admitHostImage } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import type { HostProcess } from '../../sim/test-hosts/host-process.ts';
+import { admitHostImage } from '../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { nodes, pods, storageClasses } from '../../src/client/resources.ts';

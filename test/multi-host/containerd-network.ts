@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import { isNodeReady } from '../../src/api/nodes/node-state.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { nodes } from '../../src/client/resources.ts';

@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, pods, services } from '../../src/client/resources.ts';
 import { eventually } from '../e2e/live-cluster.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { configMaps, nodes, persistentVolumeClaims, pods } from '../../src/client/resources.ts';
 import { requires } from '../requirements.ts';
 import { TestCluster } from './test-cluster.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { configMaps, events, networkPolicies, nodes, pods } from '../../src/client/resources.ts';
 import { writeQuery } from '../../src/dns/dns-message.ts';
 import { requires } from '../requirements.ts';

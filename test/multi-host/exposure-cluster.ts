@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import { pods, services } from '../../src/client/resources.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';

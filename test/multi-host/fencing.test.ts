@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { isNodeReady, isOutOfService } from '../../src/api/nodes/node-state.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import { configMaps, nodes, pods, statefulSets } from '../../src/client/resources.ts';

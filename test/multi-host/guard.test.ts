@@ -2,9 +2,9 @@
 import { copyFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import { HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
 import { copyRelease, releaseDirectory } from './release-install.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';

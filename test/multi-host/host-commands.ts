@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 
-import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import { adminKubeconfig } from '../../sim/test-hosts/hosted-cluster.ts';
 import { findTool } from '../tools.ts';
 
 /** Expects a command to exit with 0, and returns its trimmed output. */

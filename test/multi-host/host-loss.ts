@@ -1,12 +1,7 @@
 import { expect } from 'vitest';
 
-import { apiPort } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import {
-  Caller,
-  createWebService,
-  servingWebPods,
-  webPort,
-} from '../../sim/live/test-hosts/service-calls.ts';
+import { apiPort } from '../../sim/test-hosts/hosted-cluster.ts';
+import { Caller, createWebService, servingWebPods, webPort } from '../../sim/test-hosts/service-calls.ts';
 import { isNodeReady, isNodeSuspect } from '../../src/api/nodes/node-state.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';

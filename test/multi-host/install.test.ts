@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { copyRelease } from './release-install.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';

@@ -1,8 +1,8 @@
 /** Hosts with systemd boot without their disks. Each disk is a bind mount, which a reboot removes. */
 import { expect, it, vi } from 'vitest';
 
-import { admitHostImage, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { admitHostImage, HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { events, persistentVolumeClaims, persistentVolumes, pods } from '../../src/client/resources.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { requires } from '../requirements.ts';
 import { findCachedTool, findTool } from '../tools.ts';

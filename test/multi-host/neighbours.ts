@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { findTool, lastReleaseCommit, toolCache } from '../tools.ts';

@@ -2,8 +2,8 @@
 import { copyFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 
-import { HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { currentArchive } from '../package/release-archive.ts';
 import { findTool } from '../tools.ts';
 import { copyRelease, releaseDirectory } from './release-install.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { csiNodes, nodes, pods, secrets, services } from '../../src/client/resources.ts';
 import { createAuthority, issueCertificate, saveTlsMaterial } from '../../src/platform/os/crypto/pki.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';

@@ -2,7 +2,7 @@
 
 import { cpSync } from 'node:fs';
 
-import type { Output, TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import type { Output, TestHost } from '../../sim/test-hosts/test-host.ts';
 
 /** The directory on a host to which the release is copied. It is the home directory of commands on the host. */
 export const releaseDirectory = '/var/lib/home';

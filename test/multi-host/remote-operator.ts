@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, vi } from 'vitest';
 
-import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import { adminKubeconfig } from '../../sim/test-hosts/hosted-cluster.ts';
 import { findTool } from '../tools.ts';
 
 export const kubeconfigCopy = '/var/lib/kubeconfig';

@@ -1,8 +1,8 @@
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { adminKubeconfig } from '../../sim/test-hosts/hosted-cluster.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { probePeer } from '../../src/cluster/backup/peer-probe.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';

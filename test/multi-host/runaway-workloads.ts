@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { pods, statefulSets } from '../../src/client/resources.ts';
 import { kubectl as kubectlOn, succeed } from './host-commands.ts';
 import { TestCluster, Writer } from './test-cluster.ts';

@@ -1,7 +1,7 @@
 /** The suites that need one server and one agent share them. Each suite starts without pods. */
 import { afterAll, beforeAll, describe } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { requires } from '../requirements.ts';
 import { testOddInput } from './odd-input.ts';
 import { testStreams } from './streams.ts';

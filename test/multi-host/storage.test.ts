@@ -12,8 +12,8 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { adminKubeconfig } from '../../sim/test-hosts/hosted-cluster.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool, toolCache } from '../tools.ts';

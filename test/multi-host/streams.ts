@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import { apiPort, type HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { apiPort, type HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import { pods } from '../../src/client/resources.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { findTool } from '../tools.ts';

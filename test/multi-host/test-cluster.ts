@@ -1,6 +1,6 @@
 import { must } from '../../src/base/assert.ts';
-import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { apiPort, HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { drydock } from '../e2e/live-cluster.ts';

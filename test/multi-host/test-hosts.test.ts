@@ -5,10 +5,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { eventually } from '../e2e/live-cluster.ts';
-import { HostDisk } from '../../sim/live/test-hosts/host-disk.ts';
-import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { HostDisk } from '../../sim/test-hosts/host-disk.ts';
+import type { HostProcess } from '../../sim/test-hosts/host-process.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { requires } from '../requirements.ts';
 
 /** Prints every datagram that reaches port 7000, and responds to TCP connections on it. */

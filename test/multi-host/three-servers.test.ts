@@ -1,7 +1,7 @@
 /** The suites that need three servers and one agent share them. */
 import { afterAll, beforeAll, describe } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { requires } from '../requirements.ts';
 import { testKubeconfigFailover } from './kubeconfig-failover.ts';
 import { testServerMoves } from './server-moves.ts';

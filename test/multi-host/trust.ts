@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
 import { createSelfSigned } from '../../src/platform/os/crypto/pki.ts';

@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { flushArpCache } from '../../sim/live/test-hosts/holder-faults.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { flushArpCache } from '../../sim/test-hosts/holder-faults.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { succeed } from './host-commands.ts';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { configMaps, nodes, pods, secrets, services } from '../../src/client/resources.ts';
 import { TestCluster, Writer } from '../multi-host/test-cluster.ts';

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { finishLog, printLines, rangesOf, resumeLog, scriptIn } from '../kubelet/runtime/logged-output.ts';
 import { osWorld } from '../kubelet/worlds.ts';
 import { TestCluster } from '../multi-host/test-cluster.ts';

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
-import { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
+import { HostProcess } from '../../sim/test-hosts/host-process.ts';
 import { runCommand } from '../e2e/live-cluster.ts';
 import { toolCache } from '../tools.ts';
 

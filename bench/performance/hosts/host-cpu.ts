@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';
+import type { TestHost } from '../../../sim/test-hosts/test-host.ts';
 
 /** Returns the CPU time of all processes that have run on a host, including containers and exited ones. */
 export function cpuSecondsOf(host: TestHost): number {

@@ -5,8 +5,8 @@ import { availableParallelism } from 'node:os';
 
 import { Argument, Command, Option } from 'commander';
 
-import { positive } from '../../../sim/live/soak/options.ts';
-import { missingForHosts } from '../../../sim/live/test-hosts/test-hosts.ts';
+import { positive } from '../../soak/options.ts';
+import { missingForHosts } from '../../../sim/test-hosts/test-hosts.ts';
 import { formatFigure, renderTable } from '../report.ts';
 import type { BenchOptions, Figure } from './bench-case.ts';
 import { failoverParts } from './cases/failover.ts';

@@ -1,7 +1,7 @@
-import { drydock } from '../../../sim/live/soak/options.ts';
-import { apiPort, HostedCluster } from '../../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../../sim/live/test-hosts/test-hosts.ts';
+import { drydock } from '../../soak/options.ts';
+import { apiPort, HostedCluster } from '../../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../../sim/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { BenchOptions } from './bench-case.ts';
 

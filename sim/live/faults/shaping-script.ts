@@ -9,6 +9,8 @@
  * - A script can run again. It keeps the lines that exist, so that the packets in them still arrive.
  */
 
+import { faultTable } from '../../test-hosts/host-faults.ts';
+
 /** What happens to the packets of a stage. */
 export interface Shape {
   /** Each packet's delay is uniform in this range. */
@@ -50,7 +52,6 @@ export interface Disciplines {
 
 /** The marks of the proxy and of host ports begin at bit 13. */
 export const slotsMax = 13;
-export const faultTable = 'drydock-faults';
 /** The address to which a VXLAN line sends. It must not be local, or the kernel would bypass the relay's socket. */
 export const relayRemote = '169.254.0.2';
 export const vxlanPort = 4789;

@@ -26,7 +26,7 @@ import { workloadOf } from '../../cluster/pod-owner.ts';
 import { commandAccessOf, type ContainerExec } from '../data/container-exec.ts';
 import type { LiveAccess } from '../live-access.ts';
 import { sendRequest } from '../services/http-request.ts';
-import type { TestHost } from '../test-hosts/test-host.ts';
+import type { TestHost } from '../../test-hosts/test-host.ts';
 
 /** A workload whose pods keep running. */
 export interface Subject {

@@ -19,7 +19,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 
-import type { TestHost } from '../test-hosts/test-host.ts';
+import type { TestHost } from '../../test-hosts/test-host.ts';
 
 /** Beyond these sizes, the oldest lines of a log are dropped. */
 const bytesMax = { each: 4 * 1024 * 1024, total: 128 * 1024 * 1024 };

@@ -38,7 +38,7 @@ import { plainGet } from '../../cluster/traffic/requests.ts';
 import type { RandomStreams } from '../../engine/core/random-streams.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { checkHeader, sendWithRetries, timeoutHeader } from '../stand-in/protocol.ts';
-import type { TestHost } from '../test-hosts/test-host.ts';
+import type { TestHost } from '../../test-hosts/test-host.ts';
 import { sendRequest } from './http-request.ts';
 import { OutsideRoute } from './outside-route.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { serveMaelstrom } from '../../../sim/live/maelstrom/serve.ts';
+import { serveMaelstrom } from '../../maelstrom/serve.ts';
 import { removeTree } from '../../platform/os/disk/remove-tree.ts';
 
 /**

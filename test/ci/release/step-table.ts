@@ -93,6 +93,7 @@ function conformanceStep(): Step {
     name: 'conformance',
     about: "run Kubernetes' conformance suite",
     features: [],
+    inputs: ['bench/conformance/'],
     findMissing: () => [
       ...findMissing('root'),
       ...variables

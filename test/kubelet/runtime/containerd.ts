@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';
+import type { TestHost } from '../../../sim/test-hosts/test-host.ts';
 import { toolCache } from '../../tools.ts';
 import { imageArchive, pauseProgram } from './image-archive.ts';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { drydock } from '../../../../sim/live/soak/options.ts';
+import { drydock } from '../../../soak/options.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase } from '../bench-case.ts';
 

@@ -1,5 +1,5 @@
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { must } from '../../../../src/base/assert.ts';
 import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
 import { measureAddressCost } from '../failover/address-cost.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../../sim/live/soak/options.ts';
-import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import { drydock } from '../../../soak/options.ts';
+import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { sum } from '../../../../src/base/lists.ts';
 import { listAllPages } from '../../../../src/client/reflector.ts';

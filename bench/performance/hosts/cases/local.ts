@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../../sim/live/soak/options.ts';
+import { drydock } from '../../../soak/options.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, Figure } from '../bench-case.ts';
 import { anonymousMegabytes } from '../process-memory.ts';

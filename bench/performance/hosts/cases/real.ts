@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import type { RealReport } from '../../../../sim/live/real-report.ts';
-import { drydock } from '../../../../sim/live/soak/options.ts';
+import { drydock } from '../../../soak/options.ts';
 import type { BenchCase } from '../bench-case.ts';
 
 const durationSeconds = 3;

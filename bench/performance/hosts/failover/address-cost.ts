@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../../sim/live/soak/options.ts';
-import { HostedCluster } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
-import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import { drydock } from '../../../soak/options.ts';
+import { HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
+import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { poolAddressesMax } from '../../../../src/api/services/virtual-ips.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { configMaps, services } from '../../../../src/client/resources.ts';

@@ -3,12 +3,8 @@
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import {
-  servingWebPods,
-  spreadDeployment,
-  type Caller,
-} from '../../../../sim/live/test-hosts/service-calls.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import { servingWebPods, spreadDeployment, type Caller } from '../../../../sim/test-hosts/service-calls.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
 import { isPodReady } from '../../../../src/api/pods/state.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { sum } from '../../../../src/base/lists.ts';

@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../../sim/live/soak/options.ts';
-import { HostedCluster } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import { drydock } from '../../../soak/options.ts';
+import { HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
 import { endpoints, services } from '../../../../src/client/resources.ts';
 import { GrpcEtcdClient } from '../../../../src/etcd/client/grpc-client.ts';

@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Caller } from '../../../../sim/live/test-hosts/service-calls.ts';
-import { runNft } from '../../../../sim/live/test-hosts/holder-faults.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import type { Caller } from '../../../../sim/test-hosts/service-calls.ts';
+import { runNft } from '../../../../sim/test-hosts/holder-faults.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
 import type { BenchOptions } from '../bench-case.ts';
 import { waitUntil } from '../large-cluster/wait-until.ts';

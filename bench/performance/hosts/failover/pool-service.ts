@@ -1,4 +1,4 @@
-import { Caller, webPort } from '../../../../sim/live/test-hosts/service-calls.ts';
+import { Caller, webPort } from '../../../../sim/test-hosts/service-calls.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { sum } from '../../../../src/base/lists.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';

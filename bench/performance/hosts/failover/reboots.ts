@@ -1,8 +1,8 @@
 /** The part `reboots` of the case `failover`: systemd shuts each host down in turn, and starts drydock at its boot. */
 
-import { spreadDeployment, webPort, webProgram } from '../../../../sim/live/test-hosts/service-calls.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import { spreadDeployment, webPort, webProgram } from '../../../../sim/test-hosts/service-calls.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
+import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { isPodReady } from '../../../../src/api/pods/state.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { assert } from '../../../../src/base/assert.ts';

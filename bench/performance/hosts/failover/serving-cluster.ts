@@ -1,13 +1,13 @@
-import { drydock } from '../../../../sim/live/soak/options.ts';
-import { apiPort, HostedCluster } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
+import { drydock } from '../../../soak/options.ts';
+import { apiPort, HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
 import {
   Caller,
   createWebService,
   servingWebPods,
   webPort,
-} from '../../../../sim/live/test-hosts/service-calls.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
-import type { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+} from '../../../../sim/test-hosts/service-calls.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
+import type { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { isNodeReady } from '../../../../src/api/nodes/node-state.ts';
 import type { PodSpec } from '../../../../src/api/types/pod.ts';
 import { must } from '../../../../src/base/assert.ts';

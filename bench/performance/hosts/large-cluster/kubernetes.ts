@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import type { HostProcess } from '../../../../sim/live/test-hosts/host-process.ts';
-import { adminKubeconfig, apiPort } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import type { HostProcess } from '../../../../sim/test-hosts/host-process.ts';
+import { adminKubeconfig, apiPort } from '../../../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
 import { generateRsaKey } from '../../../../src/host/pki/token-key.ts';
 import { createAuthority, issueCertificate } from '../../../../src/platform/os/crypto/pki.ts';
 

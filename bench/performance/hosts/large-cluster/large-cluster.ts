@@ -1,9 +1,9 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { HostProcess } from '../../../../sim/live/test-hosts/host-process.ts';
-import { adminKubeconfig, apiPort, HostedCluster } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import type { HostProcess } from '../../../../sim/test-hosts/host-process.ts';
+import { adminKubeconfig, apiPort, HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { leases, serviceAccounts } from '../../../../src/client/resources.ts';

@@ -1,6 +1,6 @@
 /** Runs fake nodes on a test host until stopped. Arguments: COUNT WATCH CA_DIRECTORY OWN_ADDRESS SERVER_ADDRESS... */
 
-import { apiPort } from '../../../../../sim/live/test-hosts/hosted-cluster.ts';
+import { apiPort } from '../../../../../sim/test-hosts/hosted-cluster.ts';
 import { fakeNodeOf } from '../../../../../sim/test-control-plane/fake-nodes.ts';
 import { nodeUser } from '../../../../../src/apiserver/authentication/well-known-users.ts';
 import { inParallel } from '../../../../../src/base/parallel.ts';
