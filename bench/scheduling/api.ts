@@ -57,6 +57,7 @@ export type {
   Timeline,
   Traffic,
 } from '../../src/scheduler/jobs/queue-policy.ts';
+import { startScheduler } from './kube-scheduler/scheduler-policy.ts';
 
 /** The pod that is being scheduled. It has no name, because scores are cached for all pods of one template. */
 export interface PodInfo {
@@ -379,7 +380,7 @@ async function sourceOf(
 ): Promise<PolicySource> {
   if (policy === undefined || typeof policy === 'string') {
     const parts = [policy, placement].filter((part) => part !== undefined);
-    return await loadPolicy(parts.length === 0 ? 'kube-default' : parts.join('+'), { warn, isReplay: true });
+    return await loadPolicy(parts.length === 0 ? 'kube-default' : parts.join('+'), { warn, startScheduler });
   }
   const hooks: unknown = typeof policy === 'function' ? policy() : policy;
   if (typeof hooks !== 'object' || hooks === null) {

@@ -1,6 +1,7 @@
 import { UserError } from '../../../src/base/user-error.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
+import { startScheduler } from '../kube-scheduler/scheduler-policy.ts';
 import { policySeedOf } from '../replay/policy-seed.ts';
 import { replay, type ReplayChange, type ReplayReport } from '../replay/replay.ts';
 import { preparePlan, type RunPlan } from '../replay/run.ts';
@@ -40,7 +41,7 @@ export async function runWhatIf(
   const swapped =
     swap === undefined
       ? undefined
-      : (await loadPolicy(swap, { warn: warnOnce, isReplay: true })).create(policySeedOf(plan.seed));
+      : (await loadPolicy(swap, { warn: warnOnce, startScheduler })).create(policySeedOf(plan.seed));
   const warnings = { before: [] as string[], after: [] as string[] };
   const run = async (label: 'before' | 'after'): Promise<LoggedRun> => {
     const { trace, options } = await preparePlan(plan, warnOnce);

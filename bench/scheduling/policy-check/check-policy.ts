@@ -4,6 +4,7 @@ import { loadPolicy, nodePolicyHost } from '../../../src/host/policies/load-poli
 import { readPolicyBundle } from '../../../src/host/policies/read-bundle.ts';
 import { ModuleEvaluator } from '../../../src/scheduler/loading/modules.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import { startScheduler } from '../kube-scheduler/scheduler-policy.ts';
 import type { Trace } from '../replay/trace.ts';
 import { checkExamples, checkScores } from './placement.ts';
 import { checkReplays } from './replays.ts';
@@ -24,7 +25,7 @@ export async function checkPolicy(
   const warnings = new Set<string>();
   const warn = (line: string): void => void warnings.add(line);
   const globalsBefore = new Set(Reflect.ownKeys(globalThis));
-  const source = await loadPolicy(text, { directory, warn, isReplay: true });
+  const source = await loadPolicy(text, { directory, warn, startScheduler });
   const files = readPolicyBundle(text, directory).parts.filter((part) => part.type === 'module');
   try {
     for (const file of files) {

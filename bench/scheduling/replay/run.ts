@@ -2,6 +2,7 @@ import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
 import type { SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import { startScheduler } from '../kube-scheduler/scheduler-policy.ts';
 import { readTraceToRun, type TraceSource } from '../traces/registry.ts';
 import { faultsOf, type FailurePlan } from './failure-options.ts';
 import { policySeedOf } from './policy-seed.ts';
@@ -53,7 +54,7 @@ export async function preparePlan(
     speedModel,
   } = plan;
   const key = JSON.stringify([source, seed]);
-  const policySource = await loadPolicy(policy, { warn, isReplay: true });
+  const policySource = await loadPolicy(policy, { warn, startScheduler });
   if (last?.key !== key) {
     // Release the previous trace before reading the next, because both may be large.
     last = undefined;

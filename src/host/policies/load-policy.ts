@@ -3,11 +3,12 @@
 import { createRequire, isBuiltin } from 'node:module';
 
 import type { PolicySource } from '../../scheduler/framework.ts';
+import type { CommandPart, SchedulerSettings } from '../../scheduler/loading/bundle.ts';
+import type { PolicyPart } from '../../scheduler/loading/combine.ts';
 import { linkPolicy, loadError, type PolicyHost } from '../../scheduler/loading/link-policy.ts';
 import { ModuleEvaluator, type ModuleExports } from '../../scheduler/loading/modules.ts';
 import { startExternalPolicy } from './external-policy.ts';
 import { solveWithHighs } from './highs.ts';
-import { startSchedulerPolicy } from './kube-scheduler/scheduler-policy.ts';
 import { readPolicyBundle } from './read-bundle.ts';
 
 interface LoadOptions {
@@ -15,8 +16,13 @@ interface LoadOptions {
   readonly directory?: string;
   /** Receives a line for each setting that has no effect. Defaults to printing it. */
   readonly warn?: (line: string) => void;
-  /** Allows a scheduler binary, which cannot follow a real cluster in lockstep. Defaults to false. */
-  readonly isReplay?: boolean;
+  /** Starts a scheduler binary. Only a replay sets it, because a binary cannot follow a real cluster in lockstep. */
+  readonly startScheduler?: (
+    policy: string,
+    part: CommandPart,
+    settings: SchedulerSettings,
+    warn: (line: string) => void,
+  ) => PolicyPart;
 }
 
 /** Gives policies the modules of Node.js, child processes and a solver. */
@@ -40,7 +46,7 @@ const printWarning = (line: string): void => void process.stderr.write(`warning:
  * @throws UserError (exit code 2)
  */
 export async function loadPolicy(text: string, options: LoadOptions = {}): Promise<PolicySource> {
-  const { directory = process.cwd(), warn = printWarning } = options;
+  const { directory = process.cwd(), warn = printWarning, startScheduler } = options;
   const bundle = readPolicyBundle(text, directory);
   const evaluated = new Map<string, ModuleExports>();
   for (const part of bundle.parts) {
@@ -54,8 +60,8 @@ export async function loadPolicy(text: string, options: LoadOptions = {}): Promi
     }
   }
   const startCommand: PolicyHost['startCommand'] = (policy, part, seed) =>
-    part.scheduler !== undefined && options.isReplay === true
-      ? startSchedulerPolicy(policy, part, part.scheduler, warn)
+    part.scheduler !== undefined && startScheduler !== undefined
+      ? startScheduler(policy, part, part.scheduler, warn)
       : nodePolicyHost.startCommand!(policy, part, seed);
   return linkPolicy(bundle, { ...nodePolicyHost, startCommand, evaluated, warn });
 }

@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, isAbsolute, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import type * as sucrase from 'sucrase';
@@ -18,8 +18,8 @@ import type {
 import { loadError, whileLoading } from '../../scheduler/loading/link-policy.ts';
 import { readUserText } from '../files/input-file.ts';
 import { isFile } from '../files/is-file.ts';
-import { readClusterQueues } from './cluster-queues.ts';
-import { readSchedulerPart } from './kube-scheduler/read-scheduler.ts';
+import { readClusterQueues } from '../../scheduler/loading/kueue/cluster-queues.ts';
+import { readSchedulerPart } from './read-scheduler.ts';
 import {
   isFileArgument,
   parsePolicyText,
@@ -29,7 +29,7 @@ import {
   type TextPart,
 } from './policy-text.ts';
 import { withPythonImports } from './python.ts';
-import { readSlurmSite } from './slurm/read-site.ts';
+import { readSlurmSite } from '../../scheduler/loading/slurm/read-site.ts';
 import { recordInput } from '../files/recorded-inputs.ts';
 
 const modulesMax = 1000;
@@ -74,7 +74,10 @@ export function policyFiles(text: string, directory = process.cwd()): string[] {
 /** All files of a Slurm site configure one `multifactor`. The parameters of any part override them. */
 function readSlurmParts(parts: readonly TextPart[], directory: string): BundlePart {
   const paths = parts.flatMap((part) => (part.type === 'file' ? resolve(directory, part.path) : []));
-  const { values, ...rest } = readSlurmSite(paths, readText);
+  // A copy of the configuration directory still has the site's absolute paths.
+  const { values, ...rest } = readSlurmSite(paths, readText, (included, from) =>
+    [included, basename(included)].map((name) => resolve(dirname(from), name)).find(isFile),
+  );
   for (const part of parts) Object.assign(values, part.values);
   return { type: 'built-in', name: 'multifactor', values, ...rest };
 }

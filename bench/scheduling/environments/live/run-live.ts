@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { ApiError } from '../../../../src/api/meta/status.ts';
 import { UserError } from '../../../../src/base/user-error.ts';
 import { connectQuietly, startApiServer, withChildren } from '../../../../src/host/bench/control-plane.ts';
-import { withDevicePluginGpus } from '../../../../src/host/policies/kube-scheduler/device-plugin-gpus.ts';
+import { withDevicePluginGpus } from '../../kube-scheduler/device-plugin-gpus.ts';
 import { tailOf, type Child, type Children } from '../../../../src/host/supervisor/children.ts';
 import { NetworkError } from '../../../../src/platform/errors.ts';
 import type { PolicySource } from '../../../../src/scheduler/framework.ts';

@@ -14,7 +14,7 @@ import {
   configurationKind,
   connectionTo,
   noListener,
-} from '../../../../src/host/policies/kube-scheduler/configuration.ts';
+} from '../../../../src/host/policies/scheduler-configuration.ts';
 import { recordInput } from '../../../../src/host/files/recorded-inputs.ts';
 
 /** The command line of a scheduler that is not drydock's. */

@@ -1,5 +1,5 @@
-import type { Pod } from '../../../api/types/pod.ts';
-import { nvidiaGpu, nvidiaModelKey, type GpuRequest } from '../../../scheduler/state/gpus.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { nvidiaGpu, nvidiaModelKey, type GpuRequest } from '../../../src/scheduler/state/gpus.ts';
 
 /**
  * Returns the pod with its GPUs as a request for `nvidia.com/gpu` and its GPU models as node affinity, because other

@@ -7,7 +7,7 @@ import type * as crypto from 'node:crypto';
 import type * as http from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import type { Load } from '../blocking-worker.ts';
+import type { Load } from '../../../src/host/policies/blocking-worker.ts';
 
 export interface FedObject {
   readonly apiVersion: string;

@@ -1,11 +1,6 @@
 /** Reads associations and QOS from the output of `sacctmgr show`, parsable or in columns, and of `sacctmgr dump`. */
 
-import {
-  parseTres,
-  type Association,
-  type Limit,
-  type Qos,
-} from '../../../scheduler/jobs/policies/slurm/site.ts';
+import { parseTres, type Association, type Limit, type Qos } from '../../jobs/policies/slurm/site.ts';
 import { describeUnused, keyOf, Settings } from './settings.ts';
 
 const ruler = /^ *-+(?: +-+)+ *$/;

@@ -13,9 +13,9 @@ import type * as fs from 'node:fs';
 import type * as os from 'node:os';
 import type * as readline from 'node:readline';
 
-import type { JsonMap } from '../../../api/formats/json.ts';
-import type { Load, Respond } from '../blocking-worker.ts';
-import type { startProcessGroup } from '../process-group.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
+import type { Load, Respond } from '../../../src/host/policies/blocking-worker.ts';
+import type { startProcessGroup } from '../../../src/host/policies/process-group.ts';
 import type { FedObject, serveObjects, Write } from './object-feed.ts';
 
 export interface SchedulerRelayData {

@@ -3,28 +3,26 @@
  * policy, and one plugin asks the binary for each pod's node or victims.
  */
 
-import { listOf, mapOf, type JsonMap } from '../../../api/formats/json.ts';
+import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { timeoutMillisOf } from '../../../src/host/policies/read-scheduler.ts';
 import {
   unschedulable,
   type Nomination,
   type NodeFilter,
   type Plugin,
-} from '../../../scheduler/framework.ts';
-import type { CommandPart, SchedulerSettings } from '../../../scheduler/loading/bundle.ts';
-import type { PolicyPart } from '../../../scheduler/loading/combine.ts';
-import { resolveParameters } from '../../../scheduler/loading/parameters.ts';
-import { defaultPreemption } from '../../../scheduler/plugins/default-preemption.ts';
-import { gpuShare } from '../../../scheduler/plugins/gpu-share.ts';
-import { defaultPlugins } from '../../../scheduler/plugins/registry.ts';
-import { policy as profileOf } from '../../../scheduler/policies/policy.ts';
-import { wholeGpuMilli } from '../../../scheduler/state/gpus.ts';
-import type { NodeSnapshot } from '../../../scheduler/state/node-snapshot.ts';
-import type { PodView } from '../../../scheduler/state/pod-view.ts';
+} from '../../../src/scheduler/framework.ts';
+import type { CommandPart, SchedulerSettings } from '../../../src/scheduler/loading/bundle.ts';
+import type { PolicyPart } from '../../../src/scheduler/loading/combine.ts';
+import { defaultPreemption } from '../../../src/scheduler/plugins/default-preemption.ts';
+import { gpuShare } from '../../../src/scheduler/plugins/gpu-share.ts';
+import { defaultPlugins } from '../../../src/scheduler/plugins/registry.ts';
+import { policy as profileOf } from '../../../src/scheduler/policies/policy.ts';
+import { wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
+import type { NodeSnapshot } from '../../../src/scheduler/state/node-snapshot.ts';
+import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { ClusterChanges } from './cluster-changes.ts';
 import { SchedulerProcess, type Decision } from './scheduler-process.ts';
 
-/** `timeout` is the time in seconds that the scheduler may take to start, and for each decision. */
-const parameters = { timeout: 30 };
 /** drydock's copies of these filters spare the binary the pods that fit nowhere, which most waiting pods are. */
 const screeningFilters = new Set([
   'NodeUnschedulable',
@@ -43,15 +41,8 @@ const wallClockPlugins = new Set([
   'TargetLoadPacking',
 ]);
 
-/** @throws Error if a parameter is invalid */
-export function timeoutMillisOf(values: CommandPart['values']): number {
-  const timeout = resolveParameters(parameters, values)['timeout'] as number;
-  if (timeout > 0 && timeout <= 86_400) return 1000 * timeout;
-  throw new Error(`invalid parameter timeout=${timeout}: expected a positive number of seconds, up to a day`);
-}
-
 /** @throws PolicyError */
-export function startSchedulerPolicy(
+export function startScheduler(
   policy: string,
   { name, words, values }: CommandPart,
   { configuration, omitted }: SchedulerSettings,

@@ -1,8 +1,8 @@
 /** Reads slurm.conf, or the output of `scontrol show config` and `scontrol show partition`. */
 
-import { invalid } from '../../../scheduler/jobs/policies/parameters.ts';
-import { backfillParameters } from '../../../scheduler/jobs/policies/slurm/backfill.ts';
-import { parseTres, type Partition } from '../../../scheduler/jobs/policies/slurm/site.ts';
+import { invalid } from '../../jobs/policies/parameters.ts';
+import { backfillParameters } from '../../jobs/policies/slurm/backfill.ts';
+import { parseTres, type Partition } from '../../jobs/policies/slurm/site.ts';
 import { describeUnused, Settings } from './settings.ts';
 
 const weightNames = {

@@ -1,9 +1,9 @@
 /** Translates Kueue's ClusterQueues, Cohorts and Configuration into the parameters of the policy `quota`. */
 
-import { isMap, listOf, type JsonMap } from '../../api/formats/json.ts';
-import { cohortPrefix } from '../../scheduler/jobs/policies/quota-rules.ts';
-import { listedAmounts } from '../../scheduler/state/amounts.ts';
-import { nvidiaGpu } from '../../scheduler/state/gpus.ts';
+import { isMap, listOf, type JsonMap } from '../../../api/formats/json.ts';
+import { cohortPrefix } from '../../jobs/policies/quota-rules.ts';
+import { listedAmounts } from '../../state/amounts.ts';
+import { nvidiaGpu } from '../../state/gpus.ts';
 
 /** In the order in which `quota` expects the parts of an amount. */
 const units = { cpu: 'c', memory: 'g', [nvidiaGpu]: 'gpu' };

@@ -1,4 +1,4 @@
-import { invalid } from '../../../scheduler/jobs/policies/parameters.ts';
+import { invalid } from '../../jobs/policies/parameters.ts';
 
 /** The values with which a setting is turned off. */
 const off = /^(?:0(?: min| sec)?|00:00:00|no|off|all|up|cluster|(?:\w+\/)?none)$/i;

@@ -1,19 +1,19 @@
 /** Converts the state of a replay to the API objects that kube-scheduler watches, as changes since the last call. */
 
-import type { Pod } from '../../../api/types/pod.ts';
-import { must } from '../../../base/assert.ts';
-import { jobAnnotations } from '../../../scheduler/jobs/annotations.ts';
-import type { ClusterObjects } from '../../../scheduler/state/cluster-objects.ts';
-import type { NodeSnapshot } from '../../../scheduler/state/node-snapshot.ts';
-import { competingNominees, type NodeView } from '../../../scheduler/state/node-view.ts';
-import type { PodView } from '../../../scheduler/state/pod-view.ts';
-import { unseal } from '../../../scheduler/state/sealed.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { must } from '../../../src/base/assert.ts';
+import { schedulerName } from '../../../src/host/policies/read-scheduler.ts';
+import { jobAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
+import type { ClusterObjects } from '../../../src/scheduler/state/cluster-objects.ts';
+import type { NodeSnapshot } from '../../../src/scheduler/state/node-snapshot.ts';
+import { competingNominees, type NodeView } from '../../../src/scheduler/state/node-view.ts';
+import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
+import { unseal } from '../../../src/scheduler/state/sealed.ts';
 import { withDevicePluginGpus } from './device-plugin-gpus.ts';
 import { lookedUpObjects } from './looked-up-objects.ts';
 import type { FedObject } from './object-feed.ts';
 import type { Change, PendingPod } from './scheduler-relay.ts';
 
-export const schedulerName = 'default-scheduler';
 /** The other annotations of drydock may hold a pod's future, such as its true run time and its usage. */
 const hiddenAnnotation = /^drydock\.dev\/(?!(application|traffic|pulls|required-topology)$)/;
 

@@ -2,9 +2,9 @@
 
 import { basename } from 'node:path';
 
-import { listOf, mapOf, textOf, type JsonMap } from '../../../api/formats/json.ts';
-import { usageError } from '../../options.ts';
-import type { PolicyBundle } from '../../../scheduler/loading/bundle.ts';
+import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
+import { usageError } from '../options.ts';
+import type { PolicyBundle } from '../../scheduler/loading/bundle.ts';
 
 export interface ProgramConfiguration {
   /** Has exactly one profile. */

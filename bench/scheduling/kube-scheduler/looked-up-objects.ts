@@ -1,9 +1,9 @@
 /** Restores the API objects that plugins look up, as the inverse of scheduler/driver/object-informers.ts. */
 
-import type { ApiObject } from '../../../api/types/meta.ts';
-import type { ResourceRef } from '../../../client/api-client.ts';
-import * as resources from '../../../client/resources.ts';
-import type { ClusterObjects, OwnerKind } from '../../../scheduler/state/cluster-objects.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
+import type { ResourceRef } from '../../../src/client/api-client.ts';
+import * as resources from '../../../src/client/resources.ts';
+import type { ClusterObjects, OwnerKind } from '../../../src/scheduler/state/cluster-objects.ts';
 import type { Change } from './scheduler-relay.ts';
 
 const ownerResources = {

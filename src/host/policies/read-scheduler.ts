@@ -2,13 +2,15 @@
 
 import { delimiter, resolve } from 'node:path';
 
-import type { BundlePart, CommandPart } from '../../../scheduler/loading/bundle.ts';
-import { isExecutable } from '../../files/is-file.ts';
-import { recordInput } from '../../files/recorded-inputs.ts';
-import { schedulerName } from './cluster-changes.ts';
-import { configurationIn } from './configuration.ts';
-import { timeoutMillisOf } from './scheduler-policy.ts';
+import type { BundlePart, CommandPart } from '../../scheduler/loading/bundle.ts';
+import { resolveParameters } from '../../scheduler/loading/parameters.ts';
+import { isExecutable } from '../files/is-file.ts';
+import { recordInput } from '../files/recorded-inputs.ts';
+import { configurationIn } from './scheduler-configuration.ts';
 
+export const schedulerName = 'default-scheduler';
+/** `timeout` is the time in seconds that the scheduler may take to start, and for each decision. */
+const parameters = { timeout: 30 };
 /** drydock connects the scheduler, and reads its log. */
 const reservedFlag = /^--?(kubeconfig|master|secure-port|leader-elect|v|vmodule|logging-format)(=|$)/;
 
@@ -37,6 +39,13 @@ export function readSchedulerPart(
     schedulerName,
   );
   return { ...part, words: [path, ...words], scheduler: { configuration: value, path: file?.path, omitted } };
+}
+
+/** @throws Error if a parameter is invalid */
+export function timeoutMillisOf(values: CommandPart['values']): number {
+  const timeout = resolveParameters(parameters, values)['timeout'] as number;
+  if (timeout > 0 && timeout <= 86_400) return 1000 * timeout;
+  throw new Error(`invalid parameter timeout=${timeout}: expected a positive number of seconds, up to a day`);
 }
 
 function findProgram(program: string, directory: string): string {

@@ -1,11 +1,8 @@
 /** Combines the files of a Slurm site into the settings of the policy `multifactor`. */
 
-import { basename, dirname, resolve } from 'node:path';
-
-import type { Association, Qos, SlurmSite } from '../../../scheduler/jobs/policies/slurm/site.ts';
-import type { SettingsFile } from '../../../scheduler/loading/bundle.ts';
-import { whileLoading } from '../../../scheduler/loading/link-policy.ts';
-import { isFile } from '../../files/is-file.ts';
+import type { Association, Qos, SlurmSite } from '../../jobs/policies/slurm/site.ts';
+import type { SettingsFile } from '../bundle.ts';
+import { whileLoading } from '../link-policy.ts';
 import { isSacctmgrOutput, readSacctmgr } from './sacctmgr.ts';
 import { readSlurmConf } from './slurm-conf.ts';
 
@@ -17,6 +14,7 @@ const heading = /^Configuration data as of|Configuration:\s*$|^Slurmctld\(|^\s*-
 export function readSlurmSite(
   paths: readonly string[],
   readText: (path: string) => string,
+  findIncluded: (included: string, from: string) => string | undefined,
 ): { site: SlurmSite; values: Record<string, string>; files: SettingsFile[] } {
   const files: { path: string; warnings: string[] }[] = [];
   let clusterName: string | undefined;
@@ -34,8 +32,7 @@ export function readSlurmSite(
         throw new Error(`cannot expand %c in ${JSON.stringify(line.trim())}: set ClusterName before it`);
       });
       if (included === undefined) return /^[\s|]*$/.test(line) || heading.test(line) ? [] : line;
-      // A copy of the configuration directory still has the site's absolute paths.
-      const found = [included, basename(included)].map((name) => resolve(dirname(path), name)).find(isFile);
+      const found = findIncluded(included, path);
       if (found === undefined)
         warnings.push(`the included file ${included} is missing: copy it beside this file`);
       return found === undefined ? [] : readLines(found);

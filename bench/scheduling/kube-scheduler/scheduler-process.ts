@@ -1,11 +1,11 @@
-import type { JsonMap } from '../../../api/formats/json.ts';
-import { assert } from '../../../base/assert.ts';
-import { plugins as builtInPlugins } from '../../../scheduler/plugins/registry.ts';
-import { PolicyError } from '../../../scheduler/policies/policy-error.ts';
-import { BlockingWorker, scriptOf } from '../blocking-worker.ts';
-import { killMillisMax } from '../policy-process.ts';
-import { startProcessGroup } from '../process-group.ts';
-import { connectionTo, noListener } from './configuration.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { plugins as builtInPlugins } from '../../../src/scheduler/plugins/registry.ts';
+import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import { BlockingWorker, scriptOf } from '../../../src/host/policies/blocking-worker.ts';
+import { killMillisMax } from '../../../src/host/policies/policy-process.ts';
+import { startProcessGroup } from '../../../src/host/policies/process-group.ts';
+import { connectionTo, noListener } from '../../../src/host/policies/scheduler-configuration.ts';
 import { serveObjects } from './object-feed.ts';
 import {
   relayScheduler,

@@ -3,11 +3,11 @@ import { join, resolve } from 'node:path';
 
 import { describe, expect, it, vi } from 'vitest';
 
-import { runReplay } from '../../../bench/scheduling/api.ts';
-import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
-import { policyFiles } from '../../../src/host/policies/read-bundle.ts';
-import { requires } from '../../requirements.ts';
-import { directoryWith } from './policy-directory.ts';
+import { runReplay } from '../../bench/scheduling/api.ts';
+import { loadPolicy } from '../../src/host/policies/load-policy.ts';
+import { policyFiles } from '../../src/host/policies/read-bundle.ts';
+import { requires } from '../requirements.ts';
+import { directoryWith } from '../host/policies/policy-directory.ts';
 
 const binary = resolve('.cache/tools/kube-scheduler');
 const configuration = (profile: string) =>
