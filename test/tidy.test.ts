@@ -38,7 +38,8 @@ const featureRunners = [
   'sim/controller-test/native',
   'sim/swarm/runner',
 ];
-const allButCli = [...core, ...features, ...featureRunners];
+const swarm = ['sim/swarm', 'sim/swarm/runner'];
+const allButCli = [...core, ...features, ...featureRunners, 'sim/dispatch'];
 /** An entry point of the package, which may import features as the command line does. */
 const schedulingEntry = 'bench/scheduling/api.ts';
 
@@ -93,13 +94,14 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
     ]),
   ),
   ...Object.fromEntries(featureRunners.map((runner) => [runner, [...core, dirname(runner)]])),
+  'sim/dispatch': [...simBelow('sim/test-control-plane'), ...swarm],
   'sim/envtest': core,
   'bench/plan': core,
   'bench/performance': allButCli,
   'bench/conformance': ['sim/test-hosts', ...hostAndBelow],
   'bench/soak': core,
-  'bench/coverage': ['src/api', 'sim/runner', 'sim/swarm', 'sim/swarm/runner'],
-  'bench/mutants': [...simBelow('sim/test-control-plane'), 'sim/swarm', 'sim/swarm/runner', 'src/host'],
+  'bench/coverage': ['src/api', 'sim/runner', 'sim/dispatch', ...swarm],
+  'bench/mutants': [...simBelow('sim/test-control-plane'), 'sim/dispatch', ...swarm, 'src/host'],
 };
 
 /** The layers that may use Node.js, the browser and any package directly. */
@@ -107,6 +109,7 @@ const nondeterministicLayers = new Set([
   ...inSrc('platform/os platform/browser host maelstrom cli tools'),
   ...featureRunners,
   'sim/runner',
+  'sim/dispatch',
   'sim/test-control-plane',
   'sim/envtest',
   'bench/plan',
@@ -318,6 +321,7 @@ describe('the checks', () => {
     ['sim/unknown/a.ts', ''],
     ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['sim/test-hosts/a.ts', "import { Relay } from '../live/relay.ts';"],
+    ['sim/swarm/runner/a.ts', "import { selectSource } from '../../dispatch/source.ts';"],
     ['src/unknown/a.ts', ''],
   ])('reject %s with: %s', (file, text) => {
     expect(findViolations(file, text)).toHaveLength(1);

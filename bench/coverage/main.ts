@@ -14,6 +14,7 @@ import { inspect } from 'node:util';
 import { Command } from 'commander';
 
 import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../sim/runner/seeds.ts';
+import { assert } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { findUnrun, parseChangedLines, parseReasons, reasonsPath } from './changed-functions.ts';
 import { isOutsideCluster } from './real-host-code.ts';
@@ -62,8 +63,8 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 // V8 counts blocks only in code that it compiles after coverage has started.
-const { loadAnyScenario, selectSource } = await import('../../sim/swarm/runner/source.ts');
-const { runAnyScenario } = await import('../../sim/swarm/runner/scenario-run.ts');
+const { loadAnyScenario, selectSource } = await import('../../sim/dispatch/source.ts');
+const { runAnyScenario } = await import('../../sim/dispatch/scenario-run.ts');
 const { orderSeeds } = await import('../../sim/swarm/runner/seed-order.ts');
 const { violationLines } = await import('../../sim/runner/report-text.ts');
 const { FieldCoverage } = await import('./fields.ts');
@@ -76,6 +77,7 @@ async function runSeeds(): Promise<readonly number[]> {
   const seeds = parseSeeds(options.seeds, undefined, firstSeed);
   const minutes = parseMinutes(options.minutes);
   const source = selectSource(undefined, { ...options, swarm: true });
+  assert(source.type === 'swarm');
   const scope = options.scope === undefined ? '' : ` --scope ${options.scope}`;
   if (firstSeed !== undefined) announceSearch(firstSeed, `${command.name()} --minutes ${minutes}${scope}`);
   const failed: number[] = [];

@@ -2,7 +2,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import type { Violation } from '../../sim/cluster/observations.ts';
-import type { AnySource } from '../../sim/swarm/runner/source.ts';
+import type { AnySource } from '../../sim/dispatch/source.ts';
 
 /** A sweep that ends at its first failure. */
 export interface Trial {

@@ -5,7 +5,7 @@ import { writeSync } from 'node:fs';
 import { must } from '../../src/base/assert.ts';
 import type { TimedReport } from '../../sim/runner/scenario-run.ts';
 import { cpuSeconds, runTrialSync, type Trial, type TrialResult } from './trial-process.ts';
-import { sweepAny } from '../../sim/swarm/runner/sweep.ts';
+import { sweepAny } from '../../sim/dispatch/sweep.ts';
 
 /** The budget is also checked during a run, because a mutant may loop forever. */
 const budgetCheckMillis = 250;

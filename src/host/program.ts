@@ -49,7 +49,7 @@ export type ScriptName =
   | 'drydock'
   | 'testing-process'
   | 'sim-worker'
-  | 'swarm-worker'
+  | 'dispatch-worker'
   | 'application-worker'
   | 'controller-worker'
   | 'bench-worker'

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { exportHistory } from '../../sim/runner/history-export.ts';
 import { loadScenario, type ScenarioSource } from '../../sim/runner/source.ts';
 import { toolCache } from '../tools.ts';
-import { scenarioSourceOf } from '../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf } from '../../sim/dispatch/source.ts';
 
 interface Operation {
   readonly Input: { Op: string; Key: unknown; Value: unknown; Serializable?: boolean; Revision?: number };

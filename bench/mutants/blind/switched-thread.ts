@@ -3,7 +3,7 @@ import { setEnvironmentData } from 'node:worker_threads';
 import { SimulationThread, type SimulationJob } from '../../../sim/runner/simulation-thread.ts';
 import { cpuSeconds } from '../trial-process.ts';
 import { switchesKey, type Switches } from './switches.ts';
-import type { AnySource } from '../../../sim/swarm/runner/source.ts';
+import type { AnySource } from '../../../sim/dispatch/source.ts';
 
 interface SwitchedRun {
   /** Missing if the run was stopped, or if the thread threw. */
@@ -20,7 +20,7 @@ export class SwitchedThread {
   #thread: SimulationThread<AnySource>;
 
   constructor(source: AnySource, names: readonly string[]) {
-    this.#job = { script: 'swarm-worker', source, twice: false };
+    this.#job = { script: 'dispatch-worker', source, twice: false };
     this.#switches = {
       names,
       enabled: new Int32Array(new SharedArrayBuffer(4 * names.length)),

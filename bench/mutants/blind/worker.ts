@@ -1,4 +1,4 @@
-/** The swarm's worker thread, with the global function that guards the bugs of a blind set. */
+/** The worker thread, with the global function that guards the bugs of a blind set. */
 
 import { getEnvironmentData } from 'node:worker_threads';
 
@@ -16,4 +16,4 @@ function plantedBug(name: string): boolean {
 }
 
 Object.assign(globalThis, { plantedBug });
-await import('../../../sim/swarm/runner/worker.ts');
+await import('../../../sim/dispatch/worker.ts');

@@ -14,7 +14,7 @@ import { compareFinalStates } from './final-state.ts';
 import { explain, upstreamBugs } from './known-differences.ts';
 import { StoredRuns, type StoredRun } from './stored-runs.ts';
 import { loadRawScenario, loadScenario } from '../../../sim/runner/source.ts';
-import { scenarioSourceOf, selectSource } from '../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../sim/dispatch/source.ts';
 
 interface Options extends ReplaceFlags {
   readonly seeds: string;

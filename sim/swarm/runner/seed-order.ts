@@ -6,7 +6,7 @@ import { seedCount, seedsIn, type Seeds } from '../../runner/seeds.ts';
 import { loadRawScenario } from '../../runner/source.ts';
 import { inOrder, type SeedRun } from '../../runner/sweep.ts';
 import { componentKinds, otherComponents, scenarioKinds, type SeedKind } from './search-shares.ts';
-import { scenarioSourceOf, type AnySource, type SwarmSource } from './source.ts';
+import { generatedSourceOf, type SwarmSource } from './source.ts';
 
 type Result = Pick<SimulationReport, 'events' | 'probes' | 'points' | 'branches'>;
 
@@ -36,11 +36,11 @@ const lagMax = 500;
  * results, not on when they are recorded. Several threads can share the generator.
  */
 export async function* orderSeeds(
-  source: AnySource,
+  source: SwarmSource,
   seeds: Seeds | readonly number[],
   goal: 'bugs' | 'coverage' = 'bugs',
 ): AsyncGenerator<SeedRun, void> {
-  if (source.type === 'file' || Number.isFinite(seedCount(seeds))) return yield* inOrder(seeds);
+  if (Number.isFinite(seedCount(seeds))) return yield* inOrder(seeds);
   const shares = [...scenarioShares(source, seeds), ...componentShares(source, seeds)].map((share) => ({
     ...share,
     share: (share.part ?? 1) * (goal === 'bugs' ? share.share : (share.coverageShare ?? share.share)),
@@ -106,7 +106,7 @@ function scenarioShares(source: SwarmSource, seeds: Seeds | readonly number[]): 
     .map((scope) => {
       const steering = new Steering(
         Iterator.from(seedsIn(seeds)).filter((seed) => scopeIn(source, seed) === scope),
-        (seed) => loadRawScenario(scenarioSourceOf(source), seed),
+        (seed) => loadRawScenario(generatedSourceOf(source), seed),
       );
       return {
         ...scenarioKinds[scope],

@@ -14,9 +14,9 @@ import {
   rebaseManifests,
   sourceText,
 } from '../../../sim/runner/source.ts';
-import { loadAnyScenario, scenarioSourceOf, selectSource } from '../../../sim/swarm/runner/source.ts';
-import { runAnyScenario } from '../../../sim/swarm/runner/scenario-run.ts';
-import { anyShrinkTargetOf } from '../../../sim/swarm/runner/shrink-target.ts';
+import { loadAnyScenario, scenarioSourceOf, selectSource } from '../../../sim/dispatch/source.ts';
+import { runAnyScenario } from '../../../sim/dispatch/scenario-run.ts';
+import { anyShrinkTargetOf } from '../../../sim/dispatch/shrink-target.ts';
 
 const pod = (name: string) => ({
   apiVersion: 'v1',

@@ -6,7 +6,7 @@ import { componentKinds, otherComponents, scenarioKinds } from '../../../sim/swa
 import { scopeOf } from '../../../sim/swarm/scopes.ts';
 import { chooseFirstSeed, parseSeeds } from '../../../sim/runner/seeds.ts';
 import { componentOf } from '../../../sim/swarm/component-seeds.ts';
-import { loadAnyScenario, selectSource } from '../../../sim/swarm/runner/source.ts';
+import { loadAnyScenario, selectSource } from '../../../sim/dispatch/source.ts';
 
 /** Returns the seeds in the order of their starts. With several threads, runs finish in another order. */
 async function search(selection, count, resultOf, { threads = 1, shard = '0/1' } = {}) {

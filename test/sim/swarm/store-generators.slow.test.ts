@@ -5,7 +5,7 @@ import { loadScenario } from '../../../sim/runner/source.ts';
 import { services } from '../../../src/etcd/proto/services.ts';
 import { GrpcChannel } from '../../../src/grpc/channel.ts';
 import type { MessageType } from '../../../src/grpc/message-type.ts';
-import { scenarioSourceOf } from '../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf } from '../../../sim/dispatch/source.ts';
 
 /** What no workload of the swarm sends, each with the reason. A method stands for its options too. */
 const notSent: Record<string, string> = {

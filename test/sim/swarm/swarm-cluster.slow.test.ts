@@ -8,7 +8,7 @@ import { simulateTwice } from '../../../sim/scenario/simulation.ts';
 import { generateScenario, scopeOf } from '../../../sim/swarm/scopes.ts';
 import { engine } from '../engine/engine.ts';
 import { loadScenario, sourceText } from '../../../sim/runner/source.ts';
-import { scenarioSourceOf, selectSource } from '../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../sim/dispatch/source.ts';
 
 const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
 const clusters = scenarioSourceOf({ type: 'swarm', scope: 'cluster' });

@@ -4,7 +4,7 @@ import { exportHistory, historyFormats, type HistoryFormat } from '../../../../s
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { loadScenario } from '../../../../sim/runner/source.ts';
-import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/dispatch/source.ts';
 import { withoutCredentials } from '../../../../sim/runner/output-guard.ts';
 
 interface HistoryOptions extends SwarmFlags {

@@ -13,8 +13,8 @@ import {
   selectSingleRun,
   sourceThresholds,
   type SwarmFlags,
-} from '../../../../sim/swarm/runner/source.ts';
-import { runAnyScenario, type AnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
+} from '../../../../sim/dispatch/source.ts';
+import { runAnyScenario, type AnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
 
 interface ReplayOptions extends SwarmFlags {
   readonly seed: string;

@@ -29,7 +29,7 @@ import {
   sourceThresholds,
   type AnySource,
   type SwarmFlags,
-} from '../../../../sim/swarm/runner/source.ts';
+} from '../../../../sim/dispatch/source.ts';
 import { locateScenario } from '../../../../sim/runner/scenario-file.ts';
 import {
   baseDirectoryOf,
@@ -39,8 +39,8 @@ import {
   rebaseManifests,
   sourceText,
 } from '../../../../sim/runner/source.ts';
-import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
-import { sweepAny } from '../../../../sim/swarm/runner/sweep.ts';
+import { runAnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
+import { sweepAny } from '../../../../sim/dispatch/sweep.ts';
 
 export interface SimOptions extends RealFlags, SecretsFlag, SwarmFlags {
   readonly seed?: string;

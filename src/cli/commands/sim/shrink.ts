@@ -6,8 +6,8 @@ import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
-import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
-import { anyShrinkTargetOf } from '../../../../sim/swarm/runner/shrink-target.ts';
+import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/dispatch/source.ts';
+import { anyShrinkTargetOf } from '../../../../sim/dispatch/shrink-target.ts';
 
 interface ShrinkOptions extends SwarmFlags, SecretsFlag {
   readonly seed: string;

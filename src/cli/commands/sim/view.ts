@@ -12,7 +12,7 @@ import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
 import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
-import { scenarioSourceOf, selectSource, type SwarmFlags } from '../../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf, selectSource, type SwarmFlags } from '../../../../sim/dispatch/source.ts';
 
 interface ViewOptions extends SwarmFlags, SecretsFlag {
   readonly seed: string;

@@ -2,7 +2,7 @@
 import { vi } from 'vitest';
 
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
-import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
+import { runAnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
 
 /** Runs a component with the spies that are installed, which it then removes, and returns the violations. */
 export async function violationsOf(scenario: object, ...spies: readonly { mockRestore(): void }[]) {

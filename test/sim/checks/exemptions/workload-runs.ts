@@ -1,6 +1,6 @@
 /** Small scenarios for the real workload controllers. */
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
-import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
+import { runAnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
 
 const labels = { app: 'web' };
 export const selector = { matchLabels: labels };

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 import { configMapsPath, parseScripted, runScripted, scenarioWith, send } from './scripted-guest.ts';
 import { loadRawScenario, loadScenario, sourceText } from '../../../../sim/runner/source.ts';
-import { scenarioSourceOf, selectSource } from '../../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../../sim/dispatch/source.ts';
 
 const lean = { servers: 1, agents: 1, 'control-plane': 'lean' };
 const replacing = (replaces: string[], others: object = {}): string =>

@@ -10,7 +10,7 @@ import { shrinkFailure } from '../../../../sim/runner/shrink-failure.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';
 import { configMaps } from '../../../../src/client/resources.ts';
 import { loadScenario } from '../../../../sim/runner/source.ts';
-import { scenarioSourceOf, selectSource } from '../../../../sim/swarm/runner/source.ts';
+import { scenarioSourceOf, selectSource } from '../../../../sim/dispatch/source.ts';
 
 const base = { name: 'toy', component: 'toy', timeline: [], duration: '10s' };
 const fault = (effect: string, more = {}) => ({ at: '0s', fault: { effect, for: '5s', ...more } });

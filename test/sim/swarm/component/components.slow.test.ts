@@ -6,8 +6,8 @@ import { generateComponentScenario } from '../../../../sim/swarm/component/gener
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
 import { components } from '../../../../sim/swarm/component/registry.ts';
 import { scenarioText } from '../../../../sim/scenario/scenario-text.ts';
-import { loadAnyScenario } from '../../../../sim/swarm/runner/source.ts';
-import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
+import { loadAnyScenario } from '../../../../sim/dispatch/source.ts';
+import { runAnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
 
 it.each(components)(
   '$name passes its first seeds, and a printed seed gives the same run',

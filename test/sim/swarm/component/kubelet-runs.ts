@@ -1,6 +1,6 @@
 /** Builds and runs small scenarios of the kubelet's components. */
 import { parseComponentScenario } from '../../../../sim/swarm/component/parse-scenario.ts';
-import { runAnyScenario } from '../../../../sim/swarm/runner/scenario-run.ts';
+import { runAnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
 
 /** The settings of a container that ignores SIGTERM. */
 export const stubborn = { env: [{ name: 'STOP_MILLIS', value: '3600000' }] };

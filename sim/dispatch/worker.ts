@@ -1,6 +1,6 @@
-/** The worker thread of the swarm. */
+/** The worker thread for any source. */
 
-import { serveSeeds } from '../../runner/serve-seeds.ts';
+import { serveSeeds } from '../runner/serve-seeds.ts';
 import { runAnyScenario } from './scenario-run.ts';
 import { loadAnyScenario, type AnySource } from './source.ts';
 

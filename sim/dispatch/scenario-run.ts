@@ -1,11 +1,11 @@
-import { readScenarioPolicy } from '../../runner/read-policy.ts';
-import { runTimedSimulation, timeRun, type RunOptions, type TimedReport } from '../../runner/scenario-run.ts';
-import { runTwice } from '../../scenario/determinism.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
-import type { SimulationOptions } from '../../scenario/simulation-options.ts';
-import { componentNamed } from '../component-seeds.ts';
-import { isComponentScenario, type ComponentScenario } from '../component/component-scenario.ts';
-import { ComponentSimulation } from '../component/simulation.ts';
+import { readScenarioPolicy } from '../runner/read-policy.ts';
+import { runTimedSimulation, timeRun, type RunOptions, type TimedReport } from '../runner/scenario-run.ts';
+import { runTwice } from '../scenario/determinism.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import type { SimulationOptions } from '../scenario/simulation-options.ts';
+import { componentNamed } from '../swarm/component-seeds.ts';
+import { isComponentScenario, type ComponentScenario } from '../swarm/component/component-scenario.ts';
+import { ComponentSimulation } from '../swarm/component/simulation.ts';
 
 export type AnyScenario = Scenario | ComponentScenario;
 

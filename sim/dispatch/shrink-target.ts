@@ -1,6 +1,6 @@
-import { shrinkTargetOf, type ShrinkTarget } from '../../runner/shrink-to-file.ts';
-import type { Shrinkable } from '../../search/shrink/shrink.ts';
-import type { ComponentScenario } from '../component/component-scenario.ts';
+import { shrinkTargetOf, type ShrinkTarget } from '../runner/shrink-to-file.ts';
+import type { Shrinkable } from '../search/shrink/shrink.ts';
+import type { ComponentScenario } from '../swarm/component/component-scenario.ts';
 import { runAnyScenario } from './scenario-run.ts';
 import { loadComponentScenario, rebaseComponent, scenarioSourceOf, type AnySource } from './source.ts';
 
