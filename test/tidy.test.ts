@@ -99,7 +99,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'bench/plan': core,
   'bench/performance': allButCli,
   'bench/conformance': ['sim/test-hosts', ...hostAndBelow],
-  'bench/soak': core,
+  'bench/soak': [...core, 'bench/performance'],
   'bench/coverage': ['src/api', 'sim/runner', 'sim/dispatch', ...swarm],
   'bench/mutants': [...simBelow('sim/test-control-plane'), 'sim/dispatch', ...swarm, 'src/host'],
 };

@@ -1,4 +1,4 @@
-import { scriptPath } from '../../src/host/program.ts';
+import { drydockCommand } from '../../src/host/program.ts';
 import { HostedCluster } from '../../sim/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../sim/test-hosts/test-host.ts';
 import type { ConformanceOptions } from './options.ts';
@@ -14,7 +14,7 @@ export async function startCluster(
   const mirrored = registry === undefined ? [] : await listRegistries(first, suite);
   const logs = new Map(hosts.map((host) => [host, openLog(host.name)]));
   const cluster = new HostedCluster({
-    drydock: [process.execPath, scriptPath('drydock')],
+    drydock: drydockCommand,
     first,
     // The specs assume Kubernetes' timing of node failures.
     failover: 'default',

@@ -12,7 +12,7 @@ import type { RealReport } from '../../sim/live/real-report.ts';
 import { renderReal } from '../../sim/live/report-text.ts';
 import { runLive } from '../../sim/live/run-live.ts';
 import { generateKills } from './generate-kills.ts';
-import { positive } from './options.ts';
+import { positive } from '../performance/positive.ts';
 import { scenarioText } from '../../sim/scenario/scenario-text.ts';
 
 interface Options {

@@ -10,7 +10,8 @@ import { renderReal } from '../../sim/live/report-text.ts';
 import { parseSeeds } from '../../sim/runner/seeds.ts';
 import { loadScenario } from '../../sim/runner/source.ts';
 import { sweep, type SweepReport } from '../../sim/runner/sweep.ts';
-import { drydock, positive } from './options.ts';
+import { drydockCommand } from '../../src/host/program.ts';
+import { positive } from '../performance/positive.ts';
 
 interface Options {
   readonly seeds?: string;
@@ -96,7 +97,7 @@ async function runAllLive(names: readonly string[], options: Options): Promise<n
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const report = await runLive(scenario, {
         seed,
-        drydock,
+        drydock: drydockCommand,
         onProgress: (line) => process.stderr.write(`${name} ${line}\n`),
       });
       reports.push(report);

@@ -6,7 +6,8 @@ import { runLive } from '../../sim/live/run-live.ts';
 import { renderReal } from '../../sim/live/report-text.ts';
 import { readScenario } from '../../sim/runner/source.ts';
 import { generateWeek } from './generate-week.ts';
-import { drydock, positive } from './options.ts';
+import { drydockCommand } from '../../src/host/program.ts';
+import { positive } from '../performance/positive.ts';
 import { scenarioText } from '../../sim/scenario/scenario-text.ts';
 
 interface Options {
@@ -62,7 +63,7 @@ async function soakWeek({
   const scenario = readScenario(text, `week-${seed}.yaml`, join(root, 'scenarios'));
   const report = await runLive(scenario, {
     seed,
-    drydock,
+    drydock: drydockCommand,
     onProgress: log,
   });
   process.stdout.write(

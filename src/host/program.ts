@@ -61,3 +61,6 @@ export type ScriptName =
 export function scriptPath(name: ScriptName): string {
   return join(packageDirectory, 'dist/program/cli', `${name}.js`);
 }
+
+/** The command that runs this build of drydock, without flags for Node.js. */
+export const drydockCommand: readonly string[] = [process.execPath, scriptPath('drydock')];

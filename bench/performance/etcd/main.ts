@@ -3,7 +3,7 @@ import { delimiter, join, resolve } from 'node:path';
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 
-import { positive } from '../../soak/options.ts';
+import { positive } from '../positive.ts';
 import { progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
 import { cases, preloadedStore, type Figures, type Fixture } from './cases.ts';
 import { Workspace } from './processes.ts';

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 
 import { Argument, Command, Option } from 'commander';
 
-import { positive } from '../../soak/options.ts';
+import { positive } from '../positive.ts';
 import { missingForHosts } from '../../../sim/test-hosts/test-hosts.ts';
 import { formatFigure, renderTable } from '../report.ts';
 import type { BenchOptions, Figure } from './bench-case.ts';

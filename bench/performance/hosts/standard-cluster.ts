@@ -1,4 +1,4 @@
-import { drydock } from '../../soak/options.ts';
+import { drydockCommand } from '../../../src/host/program.ts';
 import { apiPort, HostedCluster } from '../../../sim/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../../sim/test-hosts/test-host.ts';
 import { TestHosts } from '../../../sim/test-hosts/test-hosts.ts';
@@ -20,7 +20,7 @@ export interface StandardCluster {
 export async function withStandardCluster<T>(
   { failover, runtime }: BenchOptions,
   use: (started: StandardCluster) => Promise<T>,
-  command = drydock,
+  command = drydockCommand,
 ): Promise<T> {
   const hosts = await TestHosts.create(5);
   try {

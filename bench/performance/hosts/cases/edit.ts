@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase } from '../bench-case.ts';
 
@@ -26,7 +26,7 @@ export const edit: BenchCase = {
   async measure(options) {
     const baseline = baselineCommand(options);
     const other = baseline === undefined ? [] : await runEdits(baseline, options.rounds);
-    const own = await runEdits(drydock, options.rounds);
+    const own = await runEdits(drydockCommand, options.rounds);
     const figure = (title: string, key: keyof Edit) =>
       compared(
         { title, values: own.map((each) => each[key]) },

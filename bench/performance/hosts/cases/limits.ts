@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { must } from '../../../../src/base/assert.ts';
 import { sum } from '../../../../src/base/lists.ts';
@@ -31,11 +31,12 @@ export const limits: BenchCase = {
     const { kubernetes } = options;
     const baseline = baselineCommand(options);
     const others = new Map<string, readonly Figure[]>();
-    const own = await measureSide(options, drydock);
+    const own = await measureSide(options, drydockCommand);
     // The other sides take as long again, and may time out.
     if ((baseline ?? kubernetes) !== undefined) console.error(JSON.stringify(own));
     if (baseline !== undefined) others.set('baseline', await measureSide(options, baseline));
-    if (kubernetes !== undefined) others.set('Kubernetes', await measureSide(options, drydock, kubernetes));
+    if (kubernetes !== undefined)
+      others.set('Kubernetes', await measureSide(options, drydockCommand, kubernetes));
     return own.flatMap(({ title, values }, row) => [
       { title, values },
       ...[...others].flatMap(([name, figures]) => {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import { baselineCommand, compared } from '../baseline.ts';
 import type { BenchCase, Figure } from '../bench-case.ts';
 import { anonymousMegabytes } from '../process-memory.ts';
@@ -30,7 +30,7 @@ export const local: BenchCase = {
       const idleMillis = flags.length === 0 ? settleMillis : 0;
       for (let round = 0; round < options.rounds; round++) {
         if (baseline !== undefined) other.push(await run(baseline, flags, idleMillis));
-        own.push(await run(drydock, flags, idleMillis));
+        own.push(await run(drydockCommand, flags, idleMillis));
       }
       const figure = (title: string, key: keyof Run): Figure[] =>
         compared(

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import type { RealReport } from '../../../../sim/live/real-report.ts';
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import type { BenchCase } from '../bench-case.ts';
 
 const durationSeconds = 3;
@@ -49,7 +49,7 @@ export const real: BenchCase = {
     const home = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
     const options = { env: { ...process.env, XDG_DATA_HOME: home }, cwd: home };
     const run = async (...args: readonly string[]): Promise<string> =>
-      (await promisify(execFile)(drydock[0]!, [...drydock.slice(1), ...args], options)).stdout;
+      (await promisify(execFile)(drydockCommand[0]!, [...drydockCommand.slice(1), ...args], options)).stdout;
     const [starts, overheads]: [number[], number[]] = [[], []];
     try {
       mkdirSync(join(home, 'root'));

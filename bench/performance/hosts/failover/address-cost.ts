@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import { HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
 import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
 import { poolAddressesMax } from '../../../../src/api/services/virtual-ips.ts';
@@ -39,7 +39,7 @@ async function measureServer(count: number, seconds: number): Promise<number> {
   const hosts = await TestHosts.create(1);
   try {
     const first = must(hosts.all[0]);
-    const cluster = new HostedCluster({ drydock, first, failover: 'default' });
+    const cluster = new HostedCluster({ drydock: drydockCommand, first, failover: 'default' });
     await cluster.launchServer(first, ['--agent']).ready;
     const api = await clientOn(cluster, first);
     const pool = { metadata: poolConfigMap, data: { addresses: '10.77.0.128/26' } };

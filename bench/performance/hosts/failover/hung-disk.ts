@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import { HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../../../sim/test-hosts/test-host.ts';
 import { TestHosts } from '../../../../sim/test-hosts/test-hosts.ts';
@@ -24,7 +24,12 @@ export async function measureHungDisk(): Promise<Sample> {
   const hosts = await TestHosts.create(3);
   const [leader, survivor] = [must(hosts.all[0]), must(hosts.all[1])];
   const serverFlags = ['--agent', '--etcd-socket', socket];
-  const cluster = new HostedCluster({ drydock, first: leader, failover: 'default', serverFlags });
+  const cluster = new HostedCluster({
+    drydock: drydockCommand,
+    first: leader,
+    failover: 'default',
+    serverFlags,
+  });
   const etcd = new GrpcEtcdClient(createOsPlatform({ hostname: 'bench' }), {
     endpoints: [{ host: survivor.pathOf(socket), port: 0 }],
   });

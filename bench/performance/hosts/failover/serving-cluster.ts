@@ -1,4 +1,4 @@
-import { drydock } from '../../../soak/options.ts';
+import { drydockCommand } from '../../../../src/host/program.ts';
 import { apiPort, HostedCluster } from '../../../../sim/test-hosts/hosted-cluster.ts';
 import {
   Caller,
@@ -50,7 +50,12 @@ export class ServingCluster {
       ...(runtime === undefined ? [] : ['--runtime', runtime]),
     ];
     this.hosts = hosts;
-    this.hosted = new HostedCluster({ drydock, first: must(hosts.all[0]), failover: 'default', serverFlags });
+    this.hosted = new HostedCluster({
+      drydock: drydockCommand,
+      first: must(hosts.all[0]),
+      failover: 'default',
+      serverFlags,
+    });
   }
 
   get servers(): readonly TestHost[] {

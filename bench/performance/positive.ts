@@ -1,15 +1,8 @@
-import { join } from 'node:path';
-
 import { InvalidArgumentError } from 'commander';
 
+/** Parses the value of a flag as a positive integer. */
 export function positive(text: string): number {
   const value = Number(text);
   if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('expected a positive integer');
   return value;
 }
-
-/** The command that runs this build of drydock. */
-export const drydock: readonly string[] = [
-  process.execPath,
-  join(import.meta.dirname, '../../program/cli/drydock.js'),
-];
