@@ -1,5 +1,5 @@
-/** The largest suites run a sample of their cases, which follows the rotation of .ci/run. */
-import { findHead, readHistory, rotationAt, sampleOf } from './ci/history.ts';
+/** The largest suites run a sample of their cases. */
+import { findSample, readHistory } from './ci/history.ts';
 
 /** With DRYDOCK_THOROUGH=1, the suites run all their cases. */
 export const isThorough = process.env['DRYDOCK_THOROUGH'] !== undefined;
@@ -8,7 +8,7 @@ export const isThorough = process.env['DRYDOCK_THOROUGH'] !== undefined;
 export const sampleNumber = findSampleNumber(process.env['DRYDOCK_SAMPLE']);
 
 export function findSampleNumber(override: string | undefined): number {
-  if (!override) return sampleOf(rotationAt(findHead(), readHistory()));
+  if (!override) return findSample(readHistory());
   if (/^\d{1,15}$/.test(override)) return Number(override);
   throw new Error(`invalid DRYDOCK_SAMPLE "${override}": expected a whole number of at most 15 digits`);
 }

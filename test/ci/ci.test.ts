@@ -1,11 +1,12 @@
+import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { readCosts, rotationCpuSecondsMax, sumCpuSeconds, totalCpuSecondsMax, updateCosts } from './costs.ts';
-import { rotationAt, sampleOf } from './history.ts';
+import { readCosts, runSecondsMax, sumSeconds, totalCpuSecondsMax } from './costs.ts';
+import { addResults, findSample } from './history.ts';
 import { planRun } from './plan.ts';
 import { listTestFiles } from './projects.ts';
-import { rankRelated } from './related.ts';
-import { selectRotation, selectShard } from './selection.ts';
+import { TestIndex } from './related.ts';
+import { acceptanceTest, queueFiles, selectShard, selectWithinBudget } from './selection.ts';
 import { describeExcess } from './unit-cost-reporter.ts';
 import {
   readUnitCosts,
@@ -17,10 +18,17 @@ import {
 
 const costs = readCosts();
 const files = listTestFiles('slow', 'system');
-const costOf = (selected) => sumCpuSeconds(costs.filter(({ file }) => selected.includes(file)));
+const costOf = (selected) => sumSeconds(costs.filter(({ file }) => selected.includes(file)));
 const mapOf = (object) => new Map(Object.entries(object));
-const select = (rotation, priorities = {}) =>
-  selectRotation(costs, { rotation, failed: [], related: [], ...priorities });
+const index = new TestIndex(files);
+const fresh = { failed: [], passes: [] };
+const passedAt = (commit) => ({ failed: [], passes: files.map((file) => [file, commit]) });
+
+/** Each commit is a list of paths, and is named by its age. */
+function select(commits, history = fresh, uncommitted = []) {
+  const changes = [{ paths: uncommitted }, ...commits.map((paths, age) => ({ commit: `${age}`, paths }))];
+  return selectWithinBudget(queueFiles(costs, index, changes, history));
+}
 
 describe('the table of costs', () => {
   it('has one row for each system and slow file', () => {
@@ -29,15 +37,13 @@ describe('the table of costs', () => {
   });
 
   it('stays within the total budget', () => {
-    expect(costOf(files), 'make a test cheaper').toBeLessThanOrEqual(totalCpuSecondsMax);
+    const cpuSeconds = costs.reduce((sum, cost) => sum + cost.cpuSeconds, 0);
+    expect(cpuSeconds, 'make a test cheaper').toBeLessThanOrEqual(totalCpuSecondsMax);
   });
 
-  it('keeps the turn of a file that is measured again, and gives a new file the cheapest turn', () => {
-    const known = ['core', 0, 1, 2, 3, 4, 5, 6, 7].map((turn) => ({ file: `${turn}`, cpuSeconds: 9, turn }));
-    const measured = ['2', 'new'].map((file) => ({ file, cpuSeconds: 1 }));
-    expect(updateCosts(known, measured)).toEqual(
-      known.toSpliced(3, 1, { file: '2', cpuSeconds: 1, turn: 2 }, { file: 'new', cpuSeconds: 1, turn: 2 }),
-    );
+  it('has no file that a run has no room for', () => {
+    const tooLarge = files.filter((file) => costOf([acceptanceTest, file]) > runSecondsMax);
+    expect(tooLarge, 'split the file').toEqual([]);
   });
 });
 
@@ -74,44 +80,75 @@ describe('the table of unit costs', () => {
   });
 });
 
-describe('a rotation', () => {
-  it.each([0, 1, 2, 3, 4, 5, 6, 7])('has the core, and stays within its budget in turn %i', (rotation) => {
-    const selected = select(rotation, { related: files });
-    expect(costOf(selected), 'move a file to a cheaper turn').toBeLessThanOrEqual(rotationCpuSecondsMax);
-    expect(selected).toEqual(
-      expect.arrayContaining([
-        'test/multi-host/acceptance.test.ts',
-        'test/multi-host/cluster.test.ts',
-        'test/upgrade/cluster.test.ts',
-        'test/package/installed.test.ts',
-        'test/docs/tutorials.slow.test.ts',
-        'test/docs/tutorials.system.test.ts',
-      ]),
-    );
+describe('a run', () => {
+  const [guard, guides] = ['test/multi-host/guard.test.ts', 'test/docs/guides.slow.test.ts'];
+
+  it('has the acceptance test, and stays within its budget if everything has changed', () => {
+    const selected = select([files]);
+    expect(selected).toContain(acceptanceTest);
+    expect(costOf(selected)).toBeLessThanOrEqual(runSecondsMax);
+    expect(costOf(selected)).toBeGreaterThan(0.9 * runSecondsMax);
   });
 
-  it('reaches every file within eight rotations, whatever has changed', () => {
-    const selected = [6, 7, 8, 9, 10, 11, 12, 13].flatMap((rotation) => select(rotation, { related: files }));
-    expect(new Set(selected)).toEqual(new Set(files));
+  it('has the failed files, even beyond its budget', () => {
+    expect(select([[]], { failed: files, passes: [] })).toEqual(files);
   });
 
-  it('prefers related files, and keeps failed ones even beyond its budget', () => {
-    const usual = select(0);
-    const leftOut = files
-      .filter((file) => !usual.includes(file))
-      .toSorted((a, b) => costOf([a]) - costOf([b]));
-    expect(select(0, { related: [leftOut[0]] })).toContain(leftOut[0]);
-    expect(select(0, { failed: leftOut })).toEqual(expect.arrayContaining(leftOut));
+  it('takes failed files, then changed ones, then related ones', () => {
+    const selected = select([['src/dns/upstream.ts'], [guides]], { failed: [files[0]], passes: [] });
+    expect(selected.slice(0, 3)).toEqual([files[0], acceptanceTest, guides]);
+    expect(selected.slice(3, 8)).toContain('test/dns/dns-for-pods.system.test.ts');
   });
 
-  it('advances only with a commit after it has passed', () => {
-    expect(rotationAt('fix', { rotation: 7, failed: [] })).toBe(7);
-    expect(rotationAt('fix', { rotation: 7, passedAt: 'fix', failed: [] })).toBe(7);
-    expect(rotationAt('next', { rotation: 7, passedAt: 'fix', failed: [] })).toBe(8);
+  it('has the files of the work tree and of the last commit, whatever changed before', () => {
+    expect(select([[guard], files], fresh, [guides])).toEqual(expect.arrayContaining([guard, guides]));
   });
 
-  it('gives a file consecutive samples in its turns', () => {
-    expect([1, 9, 17].map(sampleOf)).toEqual([0, 1, 2]);
+  it.each([
+    ['src/kubelet/node/cgroups.ts', 'test/multi-host/cgroups.test.ts'],
+    ['src/mvcc/hash-kv.ts', 'test/mvcc/hash-kv.system.test.ts'],
+    ['bench/scheduling/traces/openb.ts', 'test/bench/fgd.slow.test.ts'],
+  ])('reaches the tests of %s, although earlier commits changed every test', (source, test) => {
+    expect(existsSync(source)).toBe(true);
+    expect(select([['README.md'], [source], files])).toContain(test);
+  });
+
+  it('counts a change only for the files that have not passed since', () => {
+    const commits = [['README.md'], [guard], []];
+    expect(select(commits, passedAt('2'))).toContain(guard);
+    expect(select(commits, passedAt('1'))).not.toContain(guard);
+    expect(select(commits, passedAt('0'), [guard])).toContain(guard);
+  });
+
+  it('reaches every file in turn if nothing changes', () => {
+    let history = fresh;
+    for (let run = 0; run < 12; run++) {
+      const results = select([[]], history).map((file) => ({ file, state: 'passed' }));
+      history = addResults(history, results, '0');
+    }
+    expect(history.passes.map(([file]) => file).toSorted()).toEqual(files);
+  });
+});
+
+describe('the history', () => {
+  it('keeps a failure until the file passes without a late error', () => {
+    const results = [
+      { file: 'fixed', state: 'passed' },
+      { file: 'late', state: 'passed' },
+      { file: 'late', state: 'failed' },
+    ];
+    expect(addResults({ failed: ['fixed', 'not run'], passes: [['late', 'old']] }, results, 'new')).toEqual({
+      failed: ['late', 'not run'],
+      passes: [
+        ['late', 'old'],
+        ['fixed', 'new'],
+      ],
+    });
+  });
+
+  it('keeps the sample only while a file has failed', () => {
+    expect(findSample({ failed: [files[0]], sample: 7 })).toBe(7);
+    expect(findSample({ failed: ['test/deleted.test.ts'], sample: 7 })).toBe(findSample(fresh));
   });
 });
 
@@ -122,31 +159,22 @@ it('shards have each file once, and equal costs', () => {
 });
 
 it('only the first shard runs npm test', () => {
-  const scopes = ['1/10', '10/10'].map((shard) => planRun(['--shard', shard], { failed: [] }).scope);
-  expect(scopes).toEqual(['shard', 'files']);
+  const plans = ['1/10', '10/10'].map((shard) => planRun(['--shard', shard], fresh));
+  expect(plans).toMatchObject([{ isWhole: true }, { isWhole: false }]);
 });
 
-it('a test is related to a change by its own file, its imports or its name', () => {
-  const [dns, helm, store] = ['multi-host/dns', 'e2e/helm', 'upgrade/store'].map(
-    (name) => `test/${name}.test.ts`,
-  );
-  expect(rankRelated([dns, helm, store], ['src/dns/upstream.ts', helm])).toEqual([helm, dns]);
-  expect(rankRelated([dns, helm], ['test/requirements.ts'])).toEqual([dns, helm]);
-});
-
-it('--failed selects the failed files that still exist, in their rotation', () => {
-  const history = { rotation: 5, failed: [files[0], 'test/deleted.test.ts'] };
-  expect(planRun(['--failed'], history)).toMatchObject({ files: [files[0]], rotation: 5, scope: 'files' });
+it('--failed selects the failed files that still exist', () => {
+  const history = { failed: [files[0], 'test/deleted.test.ts'], passes: [] };
+  expect(planRun(['--failed'], history)).toMatchObject({ files: [files[0]], isWhole: false });
 });
 
 it.each([
   ['--shard 0/2', 'invalid --shard'],
   ['--shard 3/2', 'invalid --shard'],
-  ['--rotation x', 'invalid --rotation'],
   ['--all --failed', 'conflicting selections'],
   ['--failed', 'no test file has failed'],
   ['test/absent.test.ts', 'unknown test file'],
   ['--everything', 'Unknown option'],
 ])('.ci/run rejects %s', (args, message) => {
-  expect(() => planRun(args.split(' '), { rotation: 0, failed: [] })).toThrow(message);
+  expect(() => planRun(args.split(' '), fresh)).toThrow(message);
 });

@@ -4,45 +4,53 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { dirname, join } from 'node:path';
 
 import { cacheDirectory } from '../../src/host/files/cache-directory.ts';
-import { turnCount } from './costs.ts';
 import { root } from './projects.ts';
+import type { FileResult } from './result-reporter.ts';
 
 export interface History {
-  readonly rotation: number;
-  /** The commit at which that rotation passed, if it has. */
-  readonly passedAt?: string | undefined;
   /** The files that failed when they last ran. */
   readonly failed: readonly string[];
+  /** The sample of the last run. */
+  readonly sample?: number;
+  /** The commit at which each file last passed, in the order of those runs. */
+  readonly passes: readonly (readonly [file: string, commit: string])[];
 }
 
-const path = join(cacheDirectory(), 'drydock/ci-history.json');
-const secondsPerDay = 86_400;
-const recentCommits = 30;
-
-/** Returns the output's lines, or none in an exported tree. */
-function git(...args: readonly string[]): string[] {
-  const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' });
-  return status === 0 ? stdout.split('\n').filter((line) => line !== '') : [];
+export interface Change {
+  /** The work tree has none. */
+  readonly commit?: string;
+  readonly paths: readonly string[];
 }
+
+const path = join(cacheDirectory(), 'drydock/ci-runs.json');
+const secondsPerSample = 8 * 86_400;
+const recentCommits = 100;
+
+/** Returns the output, which is empty in an exported tree. */
+function git(...args: readonly string[]): string {
+  const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 1 << 26 });
+  return status === 0 ? stdout : '';
+}
+
+const linesOf = (text: string): string[] => text.split('\n').filter((line) => line !== '');
 
 export function findHead(): string {
-  return git('rev-parse', 'HEAD')[0] ?? 'exported';
+  return git('rev-parse', 'HEAD').trim() || 'exported';
 }
 
-/** Returns the paths that recent commits or the work tree have changed. */
-export function listRecentChanges(): string[] {
+/** Returns the changes of the work tree, and then those of the recent commits, the newest first. */
+export function listChanges(): Change[] {
+  const uncommitted = git('diff', '--name-only', 'HEAD') + git('ls-files', '--others', '--exclude-standard');
+  const log = git('log', `--max-count=${recentCommits}`, '--first-parent', '--name-only', '--format=%x00%H');
+  const commits = log.split('\0').slice(1).map(linesOf);
   return [
-    ...git('diff', '--name-only', 'HEAD'),
-    ...git('ls-files', '--others', '--exclude-standard'),
-    ...git('log', `--max-count=${recentCommits}`, '--name-only', '--format='),
+    { paths: linesOf(uncommitted) },
+    ...commits.map(([commit, ...paths]) => ({ commit: commit!, paths })),
   ];
 }
 
-/** A machine without a history starts at the day of the commit, so that disposable machines rotate too. */
 export function readHistory(): History {
-  if (existsSync(path)) return JSON.parse(readFileSync(path, 'utf8')) as History;
-  const [seconds = 0] = git('log', '--max-count=1', '--format=%ct');
-  return { rotation: Math.floor(Number(seconds) / secondsPerDay), failed: [] };
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as History) : { failed: [], passes: [] };
 }
 
 export function writeHistory(history: History): void {
@@ -51,12 +59,22 @@ export function writeHistory(history: History): void {
   renameSync(`${path}.${process.pid}`, path);
 }
 
-/** The rotation advances with the first commit after it has passed, so that a fix gets the tests that failed. */
-export function rotationAt(head: string, { rotation, passedAt }: History): number {
-  return passedAt === undefined || passedAt === head ? rotation : rotation + 1;
+/** A file can have several results, if an error was attributed to it after its end. */
+export function addResults(history: History, results: readonly FileResult[], commit: string): History {
+  const ran = new Set(results.map(({ file }) => file));
+  const failed = new Set(results.filter(({ state }) => state === 'failed').map(({ file }) => file));
+  const passed = ran.difference(failed);
+  return {
+    failed: [...failed, ...history.failed.filter((file) => !ran.has(file))],
+    passes: [
+      ...history.passes.filter(([file]) => !passed.has(file)),
+      ...[...passed].map((file) => [file, commit] as const),
+    ],
+  };
 }
 
-/** The sample advances once every file has had its turn. Otherwise a file could always get the same cases. */
-export function sampleOf(rotation: number): number {
-  return Math.floor(rotation / turnCount);
+/** The sample follows the date of the commit. It stays while a file has failed, so that a fix gets the same cases. */
+export function findSample({ failed, sample }: History): number {
+  if (sample !== undefined && failed.some((file) => existsSync(join(root, file)))) return sample;
+  return Math.floor(Number(git('log', '--max-count=1', '--format=%ct')) / secondsPerSample);
 }

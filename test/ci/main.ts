@@ -3,8 +3,9 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { removeCgroups, rootCgroups } from '../../src/host/namespaces/cgroups.ts';
-import { readCosts, updateCosts, writeCosts } from './costs.ts';
-import { findHead, readHistory, sampleOf, writeHistory } from './history.ts';
+import { sampleNumber } from '../thorough.ts';
+import { readCosts, writeCosts } from './costs.ts';
+import { addResults, findHead, readHistory, writeHistory } from './history.ts';
 import { planRun, usage, type Plan } from './plan.ts';
 import { listTestFiles, root } from './projects.ts';
 import type { FileResult } from './result-reporter.ts';
@@ -13,8 +14,7 @@ import { Steps } from './steps.ts';
 const cgroup = `drydock-test-costs-${process.pid}`;
 
 /** Stops at the first tier that fails. The steps of a tier run side by side. */
-async function runTiers({ scope, files }: Plan, steps: Steps): Promise<boolean> {
-  const isWhole = scope !== 'files';
+async function runTiers({ isWhole, files }: Plan, steps: Steps): Promise<boolean> {
   const tiers = [
     () => (isWhole || !existsSync(join(root, 'node_modules')) ? [steps.run('npm ci')] : []),
     () => [steps.run('npm run build'), ...(isWhole ? [steps.run('npm run check')] : [])],
@@ -53,23 +53,21 @@ function saveCosts(results: readonly FileResult[]): void {
         files.includes(file) && (state === 'passed' || (state === 'skipped' && isNew(file))),
     )
     .map(({ file, cpuSeconds, wallSeconds }) => ({ file, cpuSeconds: cpuSeconds!, wallSeconds }));
-  writeCosts(updateCosts(costs, measured));
+  writeCosts([...new Map([...costs, ...measured].map((cost) => [cost.file, cost])).values()]);
 }
 
 async function run(plan: Plan): Promise<boolean> {
-  const { rotation, scope } = plan;
   const head = findHead();
   if (plan.measure) startMeasuring();
   process.env['DRYDOCK_STRICT_TESTS'] = '1';
-  process.env['DRYDOCK_SAMPLE'] ||= String(sampleOf(rotation));
+  process.env['DRYDOCK_SAMPLE'] = String(sampleNumber);
   console.log(plan.summary);
   const steps = new Steps();
   const hasPassed = await runTiers(plan, steps);
 
-  const failed = steps.results.filter(({ state }) => state === 'failed').map(({ file }) => file);
-  const notRepeated = readHistory().failed.filter((name) => !steps.results.some(({ file }) => file === name));
-  const passedAt = hasPassed && (scope === 'rotation' || scope === 'all') ? head : undefined;
-  writeHistory({ rotation, passedAt, failed: [...failed, ...notRepeated] });
+  const history = addResults(readHistory(), steps.results, head);
+  writeHistory({ ...history, sample: sampleNumber });
+  const failed = history.failed.filter((name) => steps.results.some(({ file }) => file === name));
 
   steps.printSummary();
   console.log(plan.summary);

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { projectOf, root, type Project } from './projects.ts';
@@ -11,13 +11,13 @@ import { failureOf, type FileResult } from './result-reporter.ts';
 const excerptCharsMax = 8000;
 
 /**
- * Tests of real processes wait for half of their time, so they get more workers than there are cores. They have
- * deadlines, so the tests that only compute run at a lower priority.
+ * Tests of real processes have deadlines, so no more of them run than there are cores. The tests that only compute
+ * get what they leave, at a lower priority.
  */
 const launchers: Readonly<Record<Project, readonly string[]>> = {
   unit: [],
   slow: ['env', 'DRYDOCK_TEST_PORT_RANGE=0', 'nice', '-n', '7'],
-  system: ['env', `VITEST_MAX_WORKERS=${availableParallelism() + 1}`],
+  system: [],
 };
 
 export interface RunOptions {
