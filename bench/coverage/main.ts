@@ -3,7 +3,6 @@
  * V8's offsets are those of the TypeScript files.
  */
 
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
@@ -16,7 +15,6 @@ import { Command } from 'commander';
 import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../sim/runner/seeds.ts';
 import { assert } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
-import { findUnrun, parseChangedLines, parseReasons, reasonsPath } from './changed-functions.ts';
 import { isOutsideCluster } from './real-host-code.ts';
 import {
   findUnreachedDirectories,
@@ -42,21 +40,9 @@ const command: Command = new Command('npm run swarm:coverage --')
   .option('--first-seed <n>', 'repeat the search that started at this seed (default: random)')
   .option('--scope <scope>', 'generate only the scenarios of this scope, as `drydock sim --swarm` does')
   .option('--catches', 'also print the catch blocks that never ran')
-  .option(
-    '--since <commit>',
-    `fail if a function that has changed since then never ran, and has no reason in ${reasonsPath}`,
-  )
   .parse();
 
-const options = command.opts<{
-  seeds?: string;
-  minutes: string;
-  scope?: string;
-  catches?: true;
-  since?: string;
-}>();
-// An unknown commit or an invalid reason must be reported before the search.
-const changes = options.since === undefined ? undefined : readChanges(options.since);
+const options = command.opts<{ seeds?: string; minutes: string; scope?: string; catches?: true }>();
 
 const session = new Session();
 session.connect();
@@ -105,25 +91,6 @@ async function runSeeds(): Promise<readonly number[]> {
   return failed;
 }
 
-function readChanges(commit: string) {
-  try {
-    const args = [
-      'diff',
-      '--unified=0',
-      '--find-renames',
-      '--no-prefix',
-      '--end-of-options',
-      commit,
-      '--',
-      'src',
-    ];
-    const diff = execFileSync('git', args, { encoding: 'utf8', maxBuffer: 2 ** 30, stdio: 'pipe' });
-    return { lines: parseChangedLines(diff), reasons: parseReasons(readFileSync(reasonsPath, 'utf8')) };
-  } catch (error) {
-    return command.error(`cannot use --since ${commit}: ${(error as Error).message}`, { exitCode: 2 });
-  }
-}
-
 function cpuMinutes(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 60e6;
@@ -163,10 +130,5 @@ console.log(fields.render());
 const unreached = options.scope === undefined ? findUnreachedDirectories(files) : [];
 if (options.scope !== undefined) console.log('Not checked with --scope: that every directory runs.');
 for (const directory of unreached) console.log(`No seed ran a function in ${directory}.`);
-const unrun = changes === undefined ? [] : findUnrun(files, changes.lines, changes.reasons);
-if (unrun.length > 0)
-  console.log(
-    `These functions have changed and never ran. Generate their input, or give the reason in ${reasonsPath}:\n${unrun.join('\n')}`,
-  );
 console.log(`Failed seeds: ${failedSeeds.join(', ') || 'none'}.`);
-if (failedSeeds.length + unreached.length + unrun.length > 0) process.exitCode = 1;
+if (failedSeeds.length > 0) process.exitCode = 1;

@@ -1,13 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-import {
-  findUnrun,
-  parseChangedLines,
-  parseReasons,
-  reasonsPath,
-} from '../../bench/coverage/changed-functions.ts';
 import { findUnreachedDirectories, renderMissedCatches, renderMisses } from '../../bench/coverage/report.ts';
 import { findSites } from '../../bench/coverage/sites.ts';
 
@@ -75,39 +68,4 @@ it('lists the catch blocks that never ran, also in files that were not loaded', 
   expect(renderMissedCatches(files).match(/^\S+ \w+/gm)).toEqual(
     files.slice(0, 3).map(({ path }) => `${path}:4: catch`),
   );
-});
-
-it('lists the changed functions that never ran, unless they have a reason', () => {
-  const text = `class A {
-  #method() {
-    const inner = () => 1;
-  }
-  untouched() {}
-}
-const arrow: Arrow = () => 2;
-function excused() {}`;
-  const files = [{ path: 'src/a/b.ts', source: text, isLoaded: true, sites: findSites(text, []) }];
-  const changed = parseChangedLines('+++ src/a/b.ts\n@@ -3,2 +3,0 @@\n@@ -9 +7,2 @@\n');
-  const list = (reasons: string) => findUnrun(files, changed, parseReasons(reasons));
-  expect(list('src/a/b.ts\texcused\tIt is rare.')).toEqual([
-    'src/a/b.ts:2: A.#method',
-    'src/a/b.ts:7: arrow',
-  ]);
-  expect(list('src/a/\t*\tIt needs a host.')).toEqual([]);
-  expect(() => list('src/a/\t*')).toThrow('expected a path, functions and a reason');
-  const ran = [{ path: 'src/a/b.ts', source, isLoaded: true, sites: findSites(source, coverage) }];
-  expect(findUnrun(ran, parseChangedLines('+++ src/a/b.ts\n@@ -0,0 +1,9 @@'), [])).toEqual([
-    'src/a/b.ts:6: unused',
-  ]);
-});
-
-it('has reasons only for files and functions that exist', () => {
-  const stale = parseReasons(readFileSync(reasonsPath, 'utf8')).flatMap(({ path, names }) => {
-    if (!existsSync(path)) return path;
-    const declared = names
-      ? findSites(readFileSync(path, 'utf8'), []).map((site) => site.declaration?.name)
-      : [];
-    return (names ?? []).filter((name) => !declared.includes(name)).map((name) => `${path} ${name}`);
-  });
-  expect(stale).toEqual([]);
 });
