@@ -11,8 +11,8 @@ import { Argument, Command, Option } from 'commander';
 
 import { scriptPath } from '../../../src/host/program.ts';
 import { formatFigure, progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
-import { compareCase, type Comparison } from './compare.ts';
-import { caseNames, runCase, scriptOf, type CaseRun, type Usage } from './run-case.ts';
+import { compareCase, pairCount, type Comparison } from './compare.ts';
+import { caseNames, runCase, scriptOf, type CaseRun } from './run-case.ts';
 
 interface Row extends Comparison {
   readonly scale: number;
@@ -24,7 +24,7 @@ const command = new Command('npm run bench -- commands')
   .addOption(new Option('--scale <factor>', 'run only the small or the large input').choices(['1', '10']))
   .option(
     '--baseline <file>',
-    'compare with this dist/program/cli/drydock.js, and fail on a loss of more than a fifth',
+    `compare with this dist/program/cli/drydock.js in ${pairCount} pairs of runs, and fail on a loss of more than a fifth`,
   )
   .option('--json', 'print JSON instead of the table')
   .addHelpText(
@@ -50,24 +50,19 @@ function prepareBuild(label: string, path: string): (name: string, scale: number
   };
 }
 
-function cellsOf(
-  { name, scale, usage, baseline, losses }: Row,
-  rows: readonly Row[],
-): Record<string, string> {
+function cellsOf({ name, scale, usage, ratios, losses }: Row, rows: readonly Row[]): Record<string, string> {
   const small = scale === 1 ? undefined : rows.find((row) => row.name === name && row.scale === 1)?.usage;
-  const ratio = (key: keyof Usage, other: Usage | undefined): string =>
-    formatFigure(other && usage[key] / other[key]);
   return {
     command: name,
     scale: String(scale),
     'CPU s': formatFigure(usage.cpuSeconds),
-    growth: ratio('cpuSeconds', small),
+    growth: formatFigure(small && usage.cpuSeconds / small.cpuSeconds),
     'wall s': formatFigure(usage.wallSeconds),
     'peak MB': formatFigure(usage.megabytes),
     ...(options.baseline !== undefined && {
-      'CPU / baseline': ratio('cpuSeconds', baseline),
-      'MB / baseline': ratio('megabytes', baseline),
-      note: baseline === undefined ? 'fails in the baseline' : losses.length > 0 ? 'LOSS' : '',
+      'CPU / baseline': formatFigure(ratios?.cpuSeconds),
+      'MB / baseline': formatFigure(ratios?.megabytes),
+      note: ratios === undefined ? 'not compared' : losses.length > 0 ? 'LOSS' : '',
     }),
   };
 }
@@ -91,15 +86,18 @@ async function main(): Promise<void> {
     }
   }
   progress('');
+  const notCompared =
+    runBaseline && rows.filter(({ ratios }) => ratios === undefined).map(({ name }) => name);
   const sorted = [...Map.groupBy(rows, ({ name }) => name).values()].flat();
   saveResults(
     'commands',
-    { rows: sorted },
+    { rows: sorted, notCompared },
     renderTable(sorted.map((row) => cellsOf(row, rows))),
     options.json,
   );
   const lost = new Set(rows.filter(({ losses }) => losses.length > 0).map(({ name }) => name));
   if (lost.size > 0) failures.push(`more than a fifth above the baseline: ${[...lost].join(', ')}`);
+  if (notCompared?.length === rows.length) failures.push('no command was compared with the baseline');
   if (failures.length > 0) throw new Error(failures.join('\n'));
 }
 

@@ -91,7 +91,8 @@ export async function runCase(
   return { usages, failure: hasFailed ? stderr || `the script exited with ${code}` : undefined };
 }
 
-function medianOf(usages: readonly (Usage | undefined)[]): Usage | undefined {
+/** Returns undefined if any of the runs failed. */
+export function medianOf(usages: readonly (Usage | undefined)[]): Usage | undefined {
   if (!usages.every((usage) => usage !== undefined)) return undefined;
   const of = (key: keyof Usage): number => median(usages.map((usage) => usage[key]));
   return { cpuSeconds: of('cpuSeconds'), wallSeconds: of('wallSeconds'), megabytes: of('megabytes') };

@@ -7,7 +7,8 @@ replay replay-easy easy --trace "swf:$(data queueing/easy-kth/KTH-SP2-filtered.s
 replay replay-fcfs fcfs --trace "$philly" --cluster 64x32c256g8gpu
 replay replay-default kube-default --trace "$lublin"
 replay replay-out kube-default --trace "$lublin" --out results
-for kind in placement queue python; do drydock policy new "my-$kind" --kind "$kind" || true; done
+for kind in placement queue python python-placement; do drydock policy new "my-$kind" --kind "$kind" || true; done
 replay replay-typescript-score kube-default+./my-placement.ts --trace "$lublin"
 replay replay-typescript-queue ./my-queue.ts --trace "$lublin"
 replay replay-python-queue ./my-python.py --trace "$lublin"
+replay replay-python-score kube-default+./my-python-placement.py --trace "$lublin"

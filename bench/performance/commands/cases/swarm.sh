@@ -5,9 +5,7 @@
 timed swarm-components drydock sim --swarm --scope component --seeds 1..300 --jobs 1
 for scope in store cluster; do
   for seed in {1..15}; do
-    # The releases have no common keys for the timing of Raft, so both use their default.
-    "$BASELINE" sim --swarm --scope "$scope" --seed "$seed" --print |
-      sed -E '/^  (tick|election-ticks):/d; s/, (tick|election-ticks): \w+//g' >scenario.yaml
+    "$BASELINE" sim --swarm --scope "$scope" --seed "$seed" --print >scenario.yaml
     timed "swarm-$scope" drydock sim scenario.yaml --seed "$seed" --fail-on-gaps none
   done
 done
