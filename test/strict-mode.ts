@@ -13,7 +13,7 @@ export function strictModeExemptions(
   const packages = 'only root can install system packages';
   const data = 'the data is neither in the repository nor in a package registry';
   return {
-    // The release check runs in thorough mode, and needs all of the public data.
+    // Thorough mode needs all of the public data.
     ...(!isThorough && {
       'reference-data': data,
       'easy-kth-data': data,

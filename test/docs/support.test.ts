@@ -24,7 +24,7 @@ it('calls a system supported exactly if the release check has passed on it', () 
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const claimed = rows.filter(([, , status]) => status === 'Supported').map(([, system]) => system);
   const proven = Object.keys(evidence).filter((system) =>
-    ['passed', 'kept'].includes(outcomes.get(evidence[system])),
+    ['passed', 'carried'].includes(outcomes.get(evidence[system])),
   );
   expect(claimed).toEqual(proven.map((system) => expect.stringContaining(system)));
 });

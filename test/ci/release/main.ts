@@ -39,6 +39,8 @@ async function main(args: readonly string[]): Promise<void> {
 
   if (!options.status) {
     if (options.retry !== undefined) check.allowRetry(selected, options.retry);
+    if (options.repeat) check.allowRepeat(selected);
+    else check.carryOver(selected);
     const pending = selected.filter((step) => check.pendingOf(step).length > 0);
     if (options.archiveFlags.length > 0 && !pending.some(({ name }) => name === 'archive'))
       throw new Error(

@@ -8,20 +8,25 @@ import { listSteps, type Step } from './step-table.ts';
 
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean' } as const;
-const options = { status: flag, help: flag, results: text, retry: text };
+const options = { status: flag, help: flag, repeat: flag, results: text, retry: text };
+
+function usageLineOf({ name, about, budgetMinutes, isOptional }: Step): string {
+  return `  ${name.padEnd(12)} ${about} (${isOptional ? 'optional, ' : ''}${budgetMinutes} min)`;
+}
 
 export function usageOf(steps: readonly Step[]): string {
-  return `Usage: .ci/release-check [STEP...] [--status | --retry REASON] [--results FILE] [FLAG...]
+  return `Usage: .ci/release-check [STEP...] [--status | --retry REASON] [--repeat] [--results FILE] [FLAG...]
 
 Runs the steps that have no result for the committed source, and stops after the first that fails. By default, it
-selects all steps but vm-arm64. Further flags go to npm run release.
+selects all steps but the optional ones. Further flags go to npm run release.
 
-${steps.map(({ name, about }) => `  ${name.padEnd(12)} ${about}`).join('\n')}
+${steps.map(usageLineOf).join('\n')}
 
 A STEP can also be a test file, or one of tests-1 to tests-4 for a quarter of the files.
 
   --status         show the results, and run nothing
-  --retry REASON   run again what failed on this source; the failure and the reason stay in the results
+  --retry REASON   run again what failed on this product; the failure and the reason stay in the results
+  --repeat         run a long step even if no change since its pass concerns it
   --results FILE   where the results are stored (default: ${defaultResultsFile})
 
 It exits with 0 if all selected steps have passed, with 1 if not, and with 2 for any other error.`;
@@ -62,6 +67,7 @@ export function parseOptions(args: readonly string[], version: string) {
 
   if (values.status && values.retry !== undefined)
     throw new Error('conflicting flags: pass only one of --status and --retry');
+  if (values.status && values.repeat) throw new Error('--repeat has no effect with --status');
   if (values.retry?.trim() === '') throw new Error('the reason is empty: give one');
   const runsArchive = !values.status && selected.some(({ name }) => name === 'archive');
   if (archiveFlags.length > 0 && !runsArchive)

@@ -1,15 +1,19 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { componentOf } from '../../../sim/swarm/component-seeds.ts';
+import { readCosts } from '../costs.ts';
+import { root as checkout } from '../projects.ts';
+import { subjectsByPrefix } from './concerns.ts';
 import { parseOptions } from './options.ts';
 import { ReleaseCheck } from './release-check.ts';
 import { Results } from './results.ts';
 import { defaultResultsFile, Source } from './source.ts';
 import { statusLines } from './status.ts';
+import { checkMinutesMax, listSteps } from './step-table.ts';
 import { swarmSeedsOf } from './swarm-seeds.ts';
 
 describe('the release check', () => {
@@ -20,6 +24,7 @@ describe('the release check', () => {
   const steps = [swarm, tests, vm];
   const everything = ['components', 'clusters', a, b, 'build-vm', 'vm'];
   let root;
+  let nowMillis = 0;
 
   function write(path, text) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -34,10 +39,13 @@ describe('the release check', () => {
 
   /** Each call reads the results from their file, as a new process does. */
   const open = (met = [], version = '1.0.0') =>
-    new ReleaseCheck(new Source(root), new Results(join(root, defaultResultsFile), version), (name) =>
-      met.includes(name),
+    new ReleaseCheck(
+      new Source(root),
+      new Results(join(root, defaultResultsFile), version),
+      (name) => met.includes(name),
+      () => nowMillis,
     );
-  const status = () => statusLines(open(), steps).join('\n');
+  const status = (shown = steps) => statusLines(open(), shown).join('\n');
 
   /** Runs the check with commands and test files that pass unless they are `failing`. Returns those that ran. */
   async function run({ failing = [], leftOut = [], met = [], before = () => {}, selected = steps } = {}) {
@@ -51,7 +59,9 @@ describe('the release check', () => {
       for (const file of project === 'system' ? files : [])
         onResult({ file, state: start(file) ? 'passed' : 'failed', leftOut: file === a ? leftOut : [] });
     };
-    await open(met).run(selected, { run: async (name) => start(name), test });
+    const check = open(met);
+    check.carryOver(selected);
+    await check.run(selected, { run: async (name) => start(name), test });
     return ran;
   }
 
@@ -120,14 +130,134 @@ describe('the release check', () => {
     expect(status()).toMatch(/swarm +passed at \w+\n +failed at \w+\n/);
   });
 
+  it.each([
+    ['edited', { [a]: '// another message' }],
+    ['made to run another feature', { [a]: "drydock('sim');" }],
+    ['left alone while a feature that it does not run changed', { 'bench/plan/plan.ts': '// changed' }],
+  ])('needs a reason for a failure whose test was %s', async (_, files) => {
+    commit({ 'sim/swarm/scopes.ts': '' });
+    await run({ failing: [a] });
+    commit(files);
+    expect(await run()).not.toContain(a);
+    expect(status()).toMatch(/tests +1 failed/);
+    open().allowRetry(steps, 'the test was wrong');
+    expect(await run()).toContain(a);
+    expect(status()).toMatch(/retried \(the test was wrong\)[^]*has passed/);
+  });
+
+  it('needs a reason for a failure whose test was removed', async () => {
+    await run({ failing: [a] });
+    rmSync(join(root, a));
+    commit({});
+    const selected = [{ name: 'tests', files: [b] }];
+    expect(status(selected)).toMatch(/1 failed, 1 passed\n +failed at \w+: test\/a/);
+    open().allowRetry(selected, 'another test covers it');
+    expect(await run({ selected })).toEqual([]);
+    expect(open().hasPassed(selected[0])).toBe(true);
+  });
+
+  describe('after a fix', () => {
+    const subjects = { swarm: 'simulation', upstream: 'controllers', conformance: 'kubernetes', vm: 'host' };
+    const names = Object.keys(subjects);
+    const long = names.map((name) => ({
+      name,
+      subject: subjects[name],
+      inputs: [`test/${name}/`],
+      commands: [[name]],
+    }));
+    const selected = [...long, tests];
+
+    it.each([
+      ['src/raft/log.ts', ['swarm']],
+      ['src/host/install.ts', ['vm']],
+      ['src/controllers/job.ts', ['swarm', 'upstream', 'conformance']],
+      ['src/console/page.ts', []],
+      ['src/base/lists.ts', names],
+      ['src/new-directory/file.ts', names],
+      ['package-lock.json', names],
+    ])('of %s repeats the tests and %j', async (path, repeated) => {
+      await run({ selected });
+      const candidate = new Source(root).commit;
+      commit({ [path]: 'fixed' });
+      expect(status(selected)).toContain('has not passed');
+      expect(await run({ selected })).toEqual([...repeated, a, b]);
+      const shown = status(selected);
+      for (const name of names) {
+        const [state, note] = repeated.includes(name)
+          ? ['passed', `repeated after its pass at ${candidate}, because of ${path}`]
+          : ['carried', `passed at ${candidate}, and not repeated for ${path}`];
+        expect(shown).toMatch(new RegExp(`${name} +${state} at \\w+\n +${note}\n`));
+      }
+      expect(shown.includes('did not run on this source')).toBe(repeated !== names);
+      expect(shown).toContain('has passed');
+    });
+
+    it('compares with the real pass, also after a carried result and for a file that moved away', async () => {
+      commit({ 'src/raft/log.ts': 'a text that git recognizes after its move' });
+      await run({ selected: long });
+      commit({ 'src/console/a.ts': '' });
+      expect(await run({ selected: long })).toEqual([]);
+      execFileSync('git', ['mv', 'src/raft/log.ts', 'src/console/b.ts'], { cwd: root });
+      commit({});
+      expect(await run({ selected: long })).toEqual(['swarm']);
+      expect(status(long)).toContain('not repeated for src/console/a.ts, src/console/b.ts, src/raft/log.ts');
+    });
+
+    it('carries nothing over without a pass, over a failure, or over a change of its own files', async () => {
+      await run({ selected: long.slice(0, 3) });
+      commit({ 'src/raft/log.ts': '' });
+      await run({ selected: long, failing: ['swarm'] });
+      rmSync(join(root, 'src/raft/log.ts'));
+      commit({ 'src/console/page.ts': '', 'test/upstream/case.ts': '' });
+      expect(await run({ selected: long })).toEqual(['swarm', 'upstream', 'vm']);
+    });
+
+    it('carries nothing over from a commit that the clone lacks', async () => {
+      await run({ selected: long });
+      rmSync(join(root, '.git'), { recursive: true });
+      commit({ 'src/console/page.ts': '' });
+      expect(await run({ selected: long })).toEqual(names);
+    });
+
+    it('runs a carried step on request', async () => {
+      await run({ selected: long });
+      expect(() => open().allowRepeat(long)).toThrow('--repeat has no effect');
+      commit({ 'src/console/page.ts': '' });
+      await run({ selected: long });
+      const check = open();
+      check.allowRepeat([long[0]]);
+      await check.run(long, { run: async () => true });
+      expect(status(long)).toMatch(/swarm +passed at \w+\n +repeated on request\n +upstream +carried/);
+    });
+  });
+
+  it('records the time of each result and what a step did not compare', async () => {
+    const speed = { name: 'speed', budgetMinutes: 1, commands: [['x']], readNote: () => 'not compared: y' };
+    const selected = [{ ...tests, budgetMinutes: 5 }, speed];
+    await run({ selected, before: () => void (nowMillis += 120_000) });
+    expect(open().results.rows.map(({ seconds }) => seconds)).toEqual([120, 120, 120]);
+    expect(status(selected)).toMatch(
+      /2 passed \(4 of 5 min\)\n.*\(2 of 1 min, OVER BUDGET\)\n +not compared: y\nAll attempts took 6 min/,
+    );
+  });
+
+  it('reads and keeps the rows that have no time', async () => {
+    const old = '1.0.0\tclone\tretry\tc\tp\ti\t-\tIt took 20\n';
+    write(defaultResultsFile, `version\tname\toutcome\tcommit\tproduct\tinputs\tleft_out\treason\n${old}`);
+    await run();
+    expect(readFileSync(join(root, defaultResultsFile), 'utf8')).toContain(`\tseconds\n${old}`);
+    expect(() => new Results(join(checkout, defaultResultsFile), '0.7.0')).not.toThrow();
+  });
+
   it('repeats only the part of a step that has failed or changed', async () => {
     const parts = ['x', 'y', 'z'].map((name) => ({ name, inputs: [`bench/${name}`], commands: [[name]] }));
     const selected = [{ name: 'speed', parts }];
     expect(await run({ selected, failing: ['x', 'y'] })).toEqual(['x', 'y', 'z']);
     commit({ 'bench/x': 'fixed' });
+    open().allowRetry([{ name: 'speed', parts: [parts[0]] }], 'the case was wrong');
     expect(await run({ selected })).toEqual(['x']);
     expect(statusLines(open(), selected).join('\n')).toMatch(
-      /speed +1 failed, 2 passed\n +failed at \w+: x, y\n.*has not passed/,
+      /speed +1 failed, 2 passed\n +failed at \w+: x, y\n +retried .*: x\n.*has not passed/,
     );
     open().allowRetry(selected, 'the machine was busy');
     expect(await run({ selected })).toEqual(['y']);
@@ -196,7 +326,7 @@ describe('the release check', () => {
     for (const name of ['vm', 'unit']) add('1.0.0', name);
     add('1.1.0', 'unit');
     expect(stored()).toEqual(['1.0.0\tvm', '1.1.0\tunit']);
-    expect(new Results(file, '1.1.0').stateOf(check('vm'))).toBe('not run');
+    expect(open([], '1.1.0').stateOf(check('vm'))).toBe('not run');
     add('1.2.0', 'swarm');
     expect(stored()).toEqual(['1.1.0\tunit', '1.2.0\tswarm']);
   });
@@ -204,11 +334,43 @@ describe('the release check', () => {
 
 it("the swarm's seeds follow from the version, and cover components and clusters", () => {
   const seeds = swarmSeedsOf('0.5.0');
-  expect(seeds).toEqual(['1000500000000..1000500009999', '500000000..500000599']);
+  expect(seeds).toEqual(['1000500000000..1000500004999', '500000000..500000299']);
   expect(seeds.map((range) => componentOf({}, Number.parseInt(range)) !== undefined)).toEqual([true, false]);
   expect(swarmSeedsOf('0.5.0-rc.2')).toEqual(seeds);
-  expect(swarmSeedsOf('1.0.1')[1]).toBe('10001000000..10001000599');
+  expect(swarmSeedsOf('1.0.1')[1]).toBe('10001000000..10001000299');
   expect(() => swarmSeedsOf('0.100.0')).toThrow('invalid version');
+});
+
+describe('the steps', () => {
+  const steps = listSteps('1.0.0', []);
+  const tests = steps.find(({ name }) => name === 'tests');
+
+  it('that a release needs have budgets of at most three hours', () => {
+    const needed = steps.filter(({ isOptional }) => !isOptional);
+    expect(needed.reduce((sum, { budgetMinutes }) => sum + budgetMinutes, 0)).toBeLessThanOrEqual(
+      checkMinutesMax,
+    );
+    expect(checkMinutesMax).toBe(3 * 60);
+  });
+
+  it('give the test files the time that their costs need on two cores', () => {
+    const cpuSeconds = readCosts().reduce((sum, cost) => sum + cost.cpuSeconds, 0);
+    expect(cpuSeconds / 2 / 60).toBeLessThanOrEqual(tests.budgetMinutes);
+  });
+
+  it('run all cases of the upgrades, and the same sample of other files in every attempt', () => {
+    expect(tests.envOf('test/upgrade/hosts.test.ts')).toMatchObject({ DRYDOCK_THOROUGH: '1' });
+    expect(tests.envOf('test/e2e/kubectl.test.ts')).toEqual({
+      DRYDOCK_STRICT_TESTS: '1',
+      DRYDOCK_SAMPLE: '1',
+    });
+  });
+
+  it('name only cases and directories that exist', () => {
+    const cases = steps.find(({ name }) => name === 'speed').parts.map(({ inputs }) => inputs[0]);
+    const paths = [...cases, ...Object.keys(subjectsByPrefix)];
+    expect(paths.filter((path) => !existsSync(join(checkout, path)))).toEqual([]);
+  });
 });
 
 describe('the arguments', () => {
@@ -228,6 +390,7 @@ describe('the arguments', () => {
   it.each([
     ['tests-5', 'unknown step "tests-5"'],
     ['swarm --seeds 1..2', '--seeds has no effect'],
+    ['--status --repeat', '--repeat has no effect'],
     ['swarm --retry=', 'the reason is empty'],
     ['--status --retry why', 'conflicting flags'],
   ])('%s are rejected', (args, message) => {

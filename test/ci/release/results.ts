@@ -11,18 +11,29 @@ export interface Check {
 }
 
 export interface Result extends Check {
-  /** `retry` allows another run after a failure. */
-  readonly outcome: 'passed' | 'failed' | 'retry';
+  /** `retry` allows another run after a failure. `carried` extends the pass of an earlier commit to this source. */
+  readonly outcome: 'passed' | 'failed' | 'retry' | 'carried';
   readonly commit: string;
   /** The unmet requirements of the tests that were skipped. */
   readonly leftOut: readonly string[];
+  /** Why the check was retried, repeated or carried over, and what it could not compare. */
   readonly reason: string;
+  /**
+   * The machine time since the previous result of the same run, so that the rows add up although test files run side
+   * by side. Undefined in the rows of 0.7.0 and earlier.
+   */
+  readonly seconds?: number | undefined;
 }
 
-export type State = 'passed' | 'failed' | 'out of date' | 'not run';
+const header = 'version\tname\toutcome\tcommit\tproduct\tinputs\tleft_out\treason\tseconds';
+const rowPattern =
+  /^(\S+)\t(\S+)\t(passed|failed|retry|carried)\t(\w+)\t(\w+)\t(\w+)\t(\S+)\t([^\t]+)(?:\t(\d+))?$/;
 
-const header = 'version\tname\toutcome\tcommit\tproduct\tinputs\tleft_out\treason';
-const rowPattern = /^(\S+)\t(\S+)\t(passed|failed|retry)\t(\w+)\t(\w+)\t(\w+)\t(\S+)\t(.+)$/;
+function formatRow(version: string, result: Result): string {
+  const { name, outcome, commit, product, inputs, leftOut, reason, seconds } = result;
+  const cells = [version, name, outcome, commit, product, inputs, leftOut.join(',') || '-', reason || '-'];
+  return [...cells, ...(seconds === undefined ? [] : [seconds])].join('\t');
+}
 
 export class Results {
   readonly #file: string;
@@ -46,8 +57,8 @@ export class Results {
     [this.#rows, this.#others] = [[], []];
     const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
     for (const [index, line] of lines.entries()) {
-      if (line === '' || line === header) continue;
-      const [, rowVersion, name, outcome, commit, product, inputs, leftOut, reason] =
+      if (line === '' || line.startsWith('version\t')) continue;
+      const [, rowVersion, name, outcome, commit, product, inputs, leftOut, reason, seconds] =
         rowPattern.exec(line) ?? [];
       if (rowVersion === undefined)
         throw new Error(
@@ -58,7 +69,11 @@ export class Results {
         continue;
       }
       const row = { name, outcome, commit, product, inputs, reason: reason === '-' ? '' : reason };
-      this.#rows.push({ ...row, leftOut: leftOut === '-' ? [] : leftOut!.split(',') } as Result);
+      this.#rows.push({
+        ...row,
+        leftOut: leftOut === '-' ? [] : leftOut!.split(','),
+        seconds: seconds === undefined ? undefined : Number(seconds),
+      } as Result);
     }
   }
 
@@ -66,17 +81,18 @@ export class Results {
   add(result: Result): void {
     this.#read();
     this.#rows.push({ ...result, reason: result.reason.replaceAll(/\s+/g, ' ').trim() });
-    const lines = this.#rows.map(({ name, outcome, commit, product, inputs, leftOut, reason }) =>
-      [this.#version, name, outcome, commit, product, inputs, leftOut.join(',') || '-', reason || '-'].join(
-        '\t',
-      ),
-    );
+    const lines = this.#rows.map((row) => formatRow(this.#version, row));
     const names = new Set(this.#rows.map(({ name }) => name));
     const kept = this.#others
       .filter(({ version, name }) => version === this.#others.at(-1)!.version && !names.has(name))
       .map(({ line }) => line);
     writeFileSync(`${this.#file}.partial`, `${[header, ...kept, ...lines].join('\n')}\n`, { flush: true });
     renameSync(`${this.#file}.partial`, this.#file);
+  }
+
+  /** The results of this version, the oldest first. */
+  get rows(): readonly Result[] {
+    return this.#rows;
   }
 
   /** Returns the results of a check on any source, the oldest first. */
@@ -89,11 +105,5 @@ export class Results {
     return this.historyOf(check).findLast(
       ({ product, inputs }) => product === check.product && inputs === check.inputs,
     );
-  }
-
-  stateOf(check: Check): State {
-    const outcome = this.currentOf(check)?.outcome;
-    if (outcome === undefined) return this.historyOf(check).length > 0 ? 'out of date' : 'not run';
-    return outcome === 'retry' ? 'not run' : outcome;
   }
 }

@@ -17,11 +17,14 @@ const namedPage = /'((?:docs\/[\w/-]+|[\w-]+)\.md)'/g;
 /** Any other mention of the manual, such as a computed path. */
 const readsManual = /['`/](docs|[\w-]+\.md)['`/]/;
 
+const isProduct = (path: string): boolean => !manual.test(path) && !checks.test(path);
+
 /** The files of the commit that is checked out. */
 export class Source {
   readonly commit: string;
   readonly #root: string;
   readonly #blobs = new Map<string, string>();
+  #products: ReadonlySet<string> | undefined;
 
   constructor(root: string) {
     this.#root = root;
@@ -37,8 +40,32 @@ export class Source {
     return this.#digest((path) => {
       const owners = featuresOf(path);
       const isUsed = owners.length === 0 || owners.some((name) => used.includes(name));
-      return isUsed && !manual.test(path) && !checks.test(path);
+      return isUsed && isProduct(path);
     });
+  }
+
+  /** Reports whether `digest` is that of the core with any set of features, because an edit of a test can change its set. */
+  hasProduct(digest: string): boolean {
+    const sets = featureNames.reduce<FeatureName[][]>(
+      (all, name) => all.flatMap((set) => [set, [...set, name]]),
+      [[]],
+    );
+    this.#products ??= new Set(sets.map((set) => this.productOf(set)));
+    return this.#products.has(digest);
+  }
+
+  hasFile(path: string): boolean {
+    return this.#blobs.has(path);
+  }
+
+  /** Returns the files of the product that differ from those of `commit`, or undefined if the clone lacks that commit. */
+  listProductChanges(commit: string): string[] | undefined {
+    try {
+      const paths = this.#git('diff', '-z', '--name-only', '--no-renames', commit, this.commit, '--');
+      return paths.split('\0').slice(0, -1).filter(isProduct);
+    } catch {
+      return undefined;
+    }
   }
 
   /** Returns the files that now differ from the commit. A result would not describe the commit if there are any. */
