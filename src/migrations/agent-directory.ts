@@ -3,8 +3,7 @@ import { Format } from './format.ts';
 
 /**
  * Version 10 adds `version` to agent.json, version 11 the stops in `forced.restarts`, and version 12 the `grant` of pod
- * sandboxes. A directory without a version is from 0.4.0 or earlier. 0.6.0 ignores `isolation`, reserved-space/ and
- * overfull-volumes.json, which is harmless and needs no version.
+ * sandboxes. A directory without a version is from 0.4.0 or earlier.
  */
 export const agentDirectoryFormat = new Format('agent directory format', 12);
 

@@ -8,11 +8,6 @@ import { Format } from './format.ts';
  */
 export const snapshotFormat = new Format('snapshot format', 6);
 
-/** Only the snapshot of a restored copy declares version 6, so that 0.6.0, which ignores `copyOf`, restores the others. */
-export function snapshotVersionOf({ copyOf }: { readonly copyOf?: unknown }): number {
-  return copyOf === undefined ? 5 : snapshotFormat.version;
-}
-
 /** Converts a trailer. Version 3 is from before the rotation of CAs. */
 export function migrateTrailer(stored: JsonMap): JsonMap {
   return { previousPins: [], ...stored };

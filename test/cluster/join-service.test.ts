@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
-import { joinPath, joinService, oldestPeerHeader } from '../../src/cluster/join/join-service.ts';
+import { joinPath, joinService } from '../../src/cluster/join/join-service.ts';
+import { oldestPeerHeader } from '../../src/cluster/join/oldest-peer.ts';
 import { fromMembershipError } from '../../src/etcd/errors.ts';
 
 const headers = { [oldestPeerHeader]: '0.6.0' };
@@ -89,5 +90,5 @@ it('rejects a server of 0.6.0 or earlier', async () => {
   const handle = joinService({ platform, settings: {}, adapters: { readClusterKeys: () => ({}) } });
   const request = encodeUtf8(JSON.stringify({ name: 'h2', peerAddress: { host: 'h2', port: 2380 } }));
   const { status, body } = await handle({ method: 'POST', path: joinPath, headers: {}, body: request });
-  expect(`${status} ${decodeUtf8(body)}`).toMatch(/^409 .*0.6.0 or earlier.*stop all hosts/);
+  expect(`${status} ${decodeUtf8(body)}`).toMatch(/^409 .*before 0.7.0.*Upgrade all hosts/);
 });

@@ -41,7 +41,6 @@ it.each([
   ['it has the Lease, and the address is silent', probed('silent', { lease: own }), 0],
   ['it has the Lease, but a stranger responds', probed('stranger', { lease: own }), Infinity],
   ['it has the Lease, but a working keeper responds', probed('keeper', { lease: own }), Infinity],
-  ['it has the Lease, but a server does not yield', probed('server', { lease: own }), 6000],
   ['it has the Lease, and a lost keeper responds', probed('lost-keeper', { lease: own }), 0],
   ['another host has the Lease', probed('silent', { lease: ofOther }), Infinity],
   ['it has no store, and is the first server', probed('silent'), 3500],
@@ -50,7 +49,7 @@ it.each([
   ['it has no store, and a keeper responds', probed('lost-keeper'), Infinity],
   [
     'it has no store, and some probes are lost',
-    (at) => probed(at % 3000 ? 'silent' : 'server')(at),
+    (at) => probed(at % 3000 ? 'silent' : 'lost-keeper')(at),
     Infinity,
   ],
 ])('decides when a host takes the address if %s', (_name, observe, millis) => {

@@ -272,9 +272,7 @@ describe('a revocation', () => {
       expect(hosts[2].isUp).toBe(false);
       expect(await statuses(kubeconfigOf('server-3'), others)).toEqual(all(401, 4));
       expect(await statuses(kubeconfigOf('server-2'), others)).toEqual(all(200, 4));
-      expect((await send(admin, 'POST /drydock/join', {})).message).toContain(
-        'runs drydock 0.6.0 or earlier',
-      );
+      expect((await send(admin, 'POST /drydock/join', {})).message).toContain('drydock before 0.7.0');
     }),
   );
 

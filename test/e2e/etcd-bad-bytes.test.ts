@@ -361,7 +361,7 @@ describe('the peer port', { timeout: 120_000 }, () => {
     { type: 'raft', packed: null },
     { type: 'raft', packed: { type: 'MsgApp' } },
     { type: 'hello' },
-    { type: 'hello', protocol: 'drydock-peer/2', clusterId: 5, memberId: [] },
+    { type: 'hello', protocol: 'drydock-peer/5', clusterId: 5, memberId: [] },
     { type: 'members', protocol: {} },
   ];
 
@@ -403,7 +403,7 @@ describe('the peer port', { timeout: 120_000 }, () => {
   });
 
   it('rejects invalid messages from a peer that has completed the handshake', async () => {
-    const membership = (await queryPeer(packr.pack({ type: 'members', protocol: 'drydock-peer/2' }))) as {
+    const membership = (await queryPeer(packr.pack({ type: 'members', protocol: 'drydock-peer/5' }))) as {
       clusterId: string;
       members: { id: string; name: string }[];
     };
@@ -411,7 +411,7 @@ describe('the peer port', { timeout: 120_000 }, () => {
     for (const purpose of ['messages', 'snapshot', 'other']) {
       const greeting = packr.pack({
         type: 'hello',
-        protocol: 'drydock-peer/2',
+        protocol: 'drydock-peer/5',
         clusterId: membership.clusterId,
         memberId: other.id,
         purpose,

@@ -3,8 +3,6 @@ import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { notFound } from '../../api/meta/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import { oldRuntimeReleaseOf, upgradeRemedy } from '../../api/nodes/agent-release.ts';
-import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { User } from '../authentication/user.ts';
@@ -162,15 +160,9 @@ function podStatusProblem({ object, old }: AdmissionRequest, node: string): Prob
 }
 
 /** Restricts changes of labels and taints, so that a node cannot attract pods to itself. */
-function nodeProblem(
-  { operation, subresource, object, old, name }: AdmissionRequest,
-  node: string,
-): string | undefined {
+function nodeProblem({ operation, object, old, name }: AdmissionRequest, node: string): string | undefined {
   if (name !== node) return `node "${node}" is not allowed to modify node "${name}"`;
   if (object === undefined) return undefined;
-  // An upgraded agent changes its metadata before it replaces the status.
-  const release = subresource === 'status' ? oldRuntimeReleaseOf(object as Pick<Node, 'status'>) : undefined;
-  if (release !== undefined) return `the node ${node} runs drydock ${release}. ${upgradeRemedy}`;
   const [labels, before] = [object.metadata.labels ?? {}, old?.metadata.labels ?? {}];
   const forbidden = [...new Set([...Object.keys(labels), ...Object.keys(before)])]
     .filter((label) => labels[label] !== before[label] && !isForKubelets(label))

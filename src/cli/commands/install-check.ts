@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { UserError } from '../../base/user-error.ts';
 import { listLabelledNamespaces } from '../../cluster/server/privileged-namespaces.ts';
 import { connectToThisHost } from '../../host/admin/administrator.ts';
-import { agentDirectoryOf, holds, type HostRole } from '../../host/data-directory.ts';
+import { agentDirectoryOf, type HostRole } from '../../host/data-directory.ts';
 import { checkDirectoryVersion } from '../../host/files/directory-format.ts';
 import { findStopRisk } from '../../host/guard/stop-risk.ts';
 import { guardUpgrade } from '../../host/guard/upgrade.ts';
@@ -25,9 +25,7 @@ export function addInstallCheckCommand(program: Command): void {
     checkDirectoryVersion('agent', unitDirectoryOf('agent'));
   });
   command.command('releases').action(async () => {
-    const [server, agent] = [unitDirectoryOf('server'), unitDirectoryOf('agent')];
-    // The script stops both units, so neither counts as a running host.
-    await (holds('server', server) ? guardUpgrade('server', server, [agent]) : guardUpgrade('agent', agent));
+    for (const role of ['server', 'agent'] as const) await guardUpgrade(role, unitDirectoryOf(role));
   });
   command.command('settings <role>').action((role: HostRole) => {
     // With --systemd, the check uses the variables of the unit.

@@ -1,19 +1,13 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { mapOf, textOf } from '../../api/formats/json.ts';
-import { oldestPeerRelease } from '../../api/nodes/agent-release.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import { UserError } from '../../base/user-error.ts';
 import { httpsUrl } from '../address.ts';
 import { bearerHeader, tokenRejectedError, type DiscoveredCluster } from './discovery.ts';
-import {
-  joinPath,
-  oldestPeerHeader,
-  type JoinResponse,
-  type JoinRequest,
-  type PeersResponse,
-} from './join-service.ts';
+import { joinPath, type JoinResponse, type JoinRequest, type PeersResponse } from './join-service.ts';
+import { oldestPeerHeader, oldestPeerRelease } from './oldest-peer.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** How long to retry. Servers join one at a time, and only while all voters are up. */

@@ -1,5 +1,4 @@
 import { equalJson, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
-import { oldestPeerRelease, upgradeRemedy } from '../../api/nodes/agent-release.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { percentDecoded } from '../../base/percent.ts';
 import { isRequestError } from '../../controllers/request-error.ts';
@@ -20,6 +19,7 @@ import {
   type SharedSettings,
 } from '../settings.ts';
 import { learnerSilenceMillisMax, LearnerSlot } from './learner-slot.ts';
+import { oldestPeerHeader, oldestPeerPath, oldestPeerRelease, tooOldMessage } from './oldest-peer.ts';
 import { probePort } from './port-probe.ts';
 import type { RootKeys } from '../ca-rotation/root-keys.ts';
 
@@ -39,12 +39,6 @@ import type { RootKeys } from '../ca-rotation/root-keys.ts';
 /** The paths that drydock adds to the API server. RBAC authorizes requests for them. */
 export const joinPath = '/drydock/join';
 export const membersPath = '/drydock/members';
-/** Every client may read `/version`. Releases up to 0.6.0 ignore the query. */
-export const oldestPeerPath = '/version?oldest-peer';
-/** A joining server sends `oldestPeerRelease` in this header. Releases up to 0.6.0 do not. */
-export const oldestPeerHeader = 'drydock-oldest-peer';
-
-const oldJoinerMessage = `this host runs drydock ${oldestPeerRelease} or earlier. Install the cluster's release on it, and join again. ${upgradeRemedy}`;
 
 /** The request of a host that wants to join as a server. */
 export interface JoinRequest {
@@ -118,7 +112,7 @@ export function joinService(
   }: HttpServerRequest): Promise<HttpResponse | undefined> => {
     if (path === oldestPeerPath && method === 'GET') return jsonResponse(200, { oldestPeerRelease });
     if (path === joinPath && method === 'POST' && readClusterKeys !== undefined) {
-      if (headers[oldestPeerHeader] === undefined) return errorResponse(409, oldJoinerMessage);
+      if (headers[oldestPeerHeader] === undefined) return errorResponse(409, tooOldMessage('this server'));
       const fields = parseBody(body);
       if (fields['listPeers'] === true) return jsonResponse(200, await listPeers(options));
       return handleJoin(options, slot, readClusterKeys, readJoinRequest(fields));

@@ -143,10 +143,11 @@ export class AddressKeeper {
     return new Map(
       entries.map((entry, i) => {
         const responder = responders[i];
-        const owner = responder && this.#leases.findOwnerOf(responder.mac);
-        const known = owner !== undefined || responder?.isServer === true ? 'this-cluster' : 'unknown';
+        const ageMillis = responder && this.#leases.findKeeperAgeMillis(responder.mac);
+        const known = ageMillis !== undefined || responder?.isServer === true ? 'this-cluster' : 'unknown';
         const isFree = entry.guard.admits(responder === undefined ? 'none' : known);
-        const result = entry.guard.isBlocked ? 'stranger' : classifyHost(owner?.keeperAgeMillis);
+        const keeper = (ageMillis ?? Infinity) < lostMillis ? 'keeper' : 'lost-keeper';
+        const result = entry.guard.isBlocked ? 'stranger' : keeper;
         return [entry, { startedAtMillis, result: isFree ? 'silent' : result }];
       }),
     );
@@ -253,9 +254,4 @@ export class AddressKeeper {
     if (claimable.size > 0) this.#wakeups.host.notify();
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
-}
-
-function classifyHost(keeperAgeMillis: number | undefined): Probe['result'] {
-  if (keeperAgeMillis === undefined) return 'server';
-  return keeperAgeMillis < lostMillis ? 'keeper' : 'lost-keeper';
 }

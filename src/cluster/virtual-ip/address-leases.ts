@@ -30,8 +30,6 @@ export const standbyRenewMillis = 5000;
 const leaseDurationSeconds = 2;
 /** Half of a Lease's duration, which leaves time for a second attempt. */
 const requestMillisMax = 1000;
-/** Servers of 0.6.0 read the rank only if this names the holder. */
-const fallbackAnnotation = 'drydock.dev/fallback-holder';
 /** These two name the holder, because a release of the Lease leaves them in place. */
 const rankAnnotation = 'drydock.dev/holder-rank';
 const occupiedAnnotation = 'drydock.dev/occupied';
@@ -128,8 +126,8 @@ export class AddressLeases {
       ?.lease.metadata.annotations?.[macsAnnotation]?.split(',');
   }
 
-  /** Returns undefined unless a Lease has the hardware address. The age is undefined unless a keeper's has it. */
-  findOwnerOf(mac: string): { readonly keeperAgeMillis: number | undefined } | undefined {
+  /** Returns undefined unless a Lease has the hardware address. The age is infinite unless a keeper's has it. */
+  findKeeperAgeMillis(mac: string): number | undefined {
     const names = [...this.#seen.keys()].filter(
       (name) =>
         name.startsWith(serverLeasePrefix) &&
@@ -137,7 +135,7 @@ export class AddressLeases {
     );
     if (names.length === 0) return undefined;
     const ages = names.filter((name) => name.endsWith(keeperSuffix)).map((name) => this.#ageOf(name));
-    return { keeperAgeMillis: ages.length === 0 ? undefined : Math.min(...ages) };
+    return Math.min(...ages);
   }
 
   /** Renews this server's Lease, unless it is younger than `ageMillisMax`. */
@@ -152,7 +150,6 @@ export class AddressLeases {
   claim(name: string, { rank, isOccupied }: Claim): Promise<void> {
     const identity = this.#identity;
     return this.#write(name, identity, {
-      [fallbackAnnotation]: rank === ranks.fit ? '' : identity,
       [rankAnnotation]: `${identity} ${rank}`,
       [occupiedAnnotation]: isOccupied ? identity : '',
     });

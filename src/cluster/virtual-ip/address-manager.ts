@@ -224,7 +224,7 @@ export class AddressManager {
     const isTaken = await this.#decideToTake();
     if (isTaken || (this.#isOwn && this.#record.rank !== this.#rank))
       await this.#leases.claim(apiLeaseName, { rank: this.#rank, isOccupied: false });
-    // A server of 0.6.0 that was killed leaves the Leases of load balancers, which its renewals would keep valid.
+    // In the data of 0.6.0, servers hold the Leases of load balancers, which their renewals would keep valid.
     for (const name of this.#leases.listOwn()) if (name !== apiLeaseName) await this.#leases.release(name);
   }
 

@@ -5,7 +5,7 @@
  * Invariants:
  * - A holder needs no store. It yields only to a successor in the Lease, or to another holder that ARP shows.
  * - A host takes an address only after a probe has found it silent, or has found a host that the cluster has lost.
- * - While the store works, a host takes an address only with its Lease, as servers of 0.6.0 do.
+ * - While the store works, a host takes an address only with its Lease.
  */
 
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
@@ -14,8 +14,6 @@ import { headStartMillis, impairedMillisMin, ranks, type Rank } from './fitness.
 
 /** A keeper that has not renewed its Lease for this long, while the store works, has outdated proxy rules too. */
 export const lostMillis = 10_000;
-/** A server of 0.6.0 finds its successor within this time, also without the store. Only a lost keeper holds on. */
-const yieldMillisMax = 6000;
 /** Without the store, an address must be silent for this long, so that a host that has the store acts first. */
 const silenceMillisMin = 3500;
 /** The time between the turns of two hosts without the store. It covers a probe and an assignment. */
@@ -39,8 +37,8 @@ export interface LeaseView {
 
 export interface Probe {
   readonly startedAtMillis: number;
-  /** `server` is a host of this cluster that no keeper's Lease names. `stranger` includes one that has just left. */
-  readonly result: 'silent' | 'keeper' | 'lost-keeper' | 'server' | 'stranger';
+  /** `lost-keeper` is a host of this cluster without a recent keeper's Lease. `stranger` includes one that has just left. */
+  readonly result: 'silent' | 'keeper' | 'lost-keeper' | 'stranger';
 }
 
 export interface Observation {
@@ -162,8 +160,7 @@ function mayTake(state: KeeperState, seen: Observation): boolean {
   if (probe === undefined || probe.result === 'stranger' || probe.result === 'keeper') return false;
   if (lease !== undefined) {
     // A lost keeper cannot read the Lease, so only a second holder makes it yield.
-    const isLost = probe.result === 'lost-keeper' || nowMillis - state.ownSinceMillis >= yieldMillisMax;
-    const isFree = probe.result === 'silent' || (isLost && lease.workingMillis >= lostMillis);
+    const isFree = probe.result === 'silent' || lease.workingMillis >= lostMillis;
     return isFree && probe.startedAtMillis >= state.ownSinceMillis;
   }
   // Without the store, no fitter host could take the address from one that cannot serve it.

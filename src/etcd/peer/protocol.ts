@@ -84,11 +84,10 @@ export interface MembersRequest {
 }
 
 /**
- * The versions of the messages on a link. Members of 0.6.0 speak version 5, but announce version 2. A new version must
- * be accepted for one release before any member announces it. Version 2 adds `started` of members, version 3
- * `peerUrl`, version 4 `canWin`, and version 5 `recordedUrl`.
+ * The versions of the messages on a link. The oldest is that of the last release. A new version must be accepted for
+ * one release before any member announces it.
  */
-export const peerFormat = new Format('peer protocol', 5, 2);
+export const peerFormat = new Format('peer protocol', 5, 5);
 
 export const peerProtocol = `drydock-peer/${peerFormat.version}`;
 

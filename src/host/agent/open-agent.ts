@@ -13,7 +13,7 @@ import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
-import { guardJoin } from '../../cluster/guard/earlier-releases.ts';
+import { guardJoin } from '../../cluster/join/oldest-peer.ts';
 import { joinAsAgent } from '../../cluster/join/agent-join.ts';
 import { completeToken } from '../pki/shared-secret.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';

@@ -66,8 +66,8 @@ import { upstreamServers } from './upstream-dns.ts';
 import { UserError } from '../../base/user-error.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
+import { removeAbandonedMemory } from './abandoned-memory.ts';
 import { findAbandonedMemory, findLogoutRisk, openMemoryDirectory } from './memory-directory.ts';
-import { stopOutdatedPods } from './outdated-pods.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { migrateDirectory } from '../files/directory-format.ts';
 
@@ -158,10 +158,7 @@ export async function runAgent(
     const adapters: AgentAdapters = {
       ...runtime,
       prepareRuntime: (opened) =>
-        stopOutdatedPods(platform, opened, {
-          directory,
-          abandonedMemory: findAbandonedMemory(directory, memoryDirectory),
-        }),
+        removeAbandonedMemory(platform, opened, findAbandonedMemory(directory, memoryDirectory)),
       dataDirectory: directory,
       nodeMetadata: options.nodeMetadata,
       proxyIdentity,

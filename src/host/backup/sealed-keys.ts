@@ -26,7 +26,7 @@ import {
   type SnapshotRecord,
 } from '../../etcd/storage/snapshot-parser.ts';
 import { keySetsOf, type RootKeys } from '../../cluster/ca-rotation/root-keys.ts';
-import { migrateTrailer, snapshotVersionOf } from '../../migrations/snapshot.ts';
+import { migrateTrailer, snapshotFormat } from '../../migrations/snapshot.ts';
 import { pinsOf } from '../pki/ca-pin.ts';
 
 const cipher = 'aes-256-gcm';
@@ -89,7 +89,7 @@ export async function createSeal(
     tokenSlots.push({ id: token.id, salt, key: encrypt(await keyOfToken(token, salt), snapshotKey, pin) });
   }
   const serverSlot = encrypt(keyOfServers(keys.authorityKey), snapshotKey, pin);
-  const format = snapshotVersionOf(keys.settings);
+  const format = snapshotFormat.version;
   const previousPins = pinsOf(keys).slice(1);
   return { header: { format, previousPins, pin, serverSlot, tokenSlots }, snapshotKey, keys };
 }

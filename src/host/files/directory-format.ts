@@ -5,11 +5,7 @@ import { join } from 'node:path';
 
 import { equalJson, isMap, type JsonMap } from '../../api/formats/json.ts';
 import { agentDirectoryFormat, migrateAgentConfig } from '../../migrations/agent-directory.ts';
-import {
-  migrateServerConfig,
-  serverDirectoryFormat,
-  serverDirectoryVersionOf,
-} from '../../migrations/server-directory.ts';
+import { migrateServerConfig, serverDirectoryFormat } from '../../migrations/server-directory.ts';
 import { DiskError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { HostRole } from '../data-directory.ts';
@@ -17,18 +13,20 @@ import { readTextIfExists, writeConfig } from './config-file.ts';
 
 /** Counts the additions that earlier releases ignore. Unlike `version`, it does not prevent a return to them. */
 const minorVersion = 1;
+/** The `minorVersion` that `oldestPeerRelease` stores. */
+const minorVersionOfOldestPeer = 1;
+const formats = { server: serverDirectoryFormat, agent: agentDirectoryFormat };
 
 /** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */
 export function checkDirectoryVersion(role: HostRole, directory: string): void {
   const version = readStored(role, directory)?.['version'];
-  const format = role === 'server' ? serverDirectoryFormat : agentDirectoryFormat;
-  if (version !== undefined) format.check(version, directory);
+  if (version !== undefined) formats[role].check(version, directory);
 }
 
-/** Reports whether no release after 0.6.0 has used `directory`. */
-export function isOfEarlierRelease(role: HostRole, directory: string): boolean {
+/** Reports whether the release that last used `directory` is too old for a rolling upgrade. */
+export function isBeforeOldestPeer(role: HostRole, directory: string): boolean {
   const stored = readStored(role, directory);
-  return stored !== undefined && stored['minorVersion'] === undefined;
+  return stored !== undefined && Number(stored['minorVersion'] ?? 0) < minorVersionOfOldestPeer;
 }
 
 /** Converts the content of server.json or agent.json in memory. */
@@ -60,8 +58,7 @@ export function migrateDirectory(role: HostRole, directory: string): void {
 }
 
 export function withVersion<T extends object>(role: HostRole, config: T): T {
-  const version = role === 'server' ? serverDirectoryVersionOf(config) : agentDirectoryFormat.version;
-  return { ...config, version, minorVersion };
+  return { ...config, version: formats[role].version, minorVersion };
 }
 
 /** Writes server.json or agent.json. */

@@ -1,61 +1,73 @@
-/** Checks the cluster before this release first uses a directory that an earlier release has left. */
+/** Refuses a rolling upgrade from a release before `oldestPeerRelease`. Its data opens once nothing of it runs. */
 
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { UserError } from '../../base/user-error.ts';
+import { tryHttpGet } from '../../client/http-get.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { KnownServers } from '../../cluster/agent/known-servers.ts';
-import { guardAgentUpgrade, guardServerUpgrade } from '../../cluster/guard/earlier-releases.ts';
+import { isOfOldServer, oldestPeerPath, tooOldMessage } from '../../cluster/join/oldest-peer.ts';
+import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { isLaunchedRunning } from '../../platform/os/process/launcher.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { agentDirectoryOf, type HostRole } from '../data-directory.ts';
-import { isOfEarlierRelease } from '../files/directory-format.ts';
+import { isBeforeOldestPeer } from '../files/directory-format.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
-import { UserError } from '../../base/user-error.ts';
 import { readServerConfig } from '../server/server-config.ts';
 
+const timeoutMillis = 3000;
+
 /**
- * Changes nothing. `otherAgentDirectories` are those of agents that stop together with a server, apart from its own.
+ * Changes nothing. A server that does not respond counts as stopped.
  *
- * @throws UserError if a host that is too old for this release is running
+ * @throws UserError if `directory` is of a release that is too old, and a server or a container of that still runs
  */
-export async function guardUpgrade(
-  role: HostRole,
-  directory: string,
-  otherAgentDirectories: readonly string[] = [],
-): Promise<void> {
-  if (!isOfEarlierRelease(role, directory)) return;
-  if (role === 'agent') await guardAgent(directory);
-  else await guardServer(directory, [agentDirectoryOf(directory), ...otherAgentDirectories]);
+export async function guardUpgrade(role: HostRole, directory: string): Promise<void> {
+  if (role === 'server') await guardUpgrade('agent', agentDirectoryOf(directory));
+  if (!isBeforeOldestPeer(role, directory)) return;
+  await (role === 'server' ? guardServer(directory) : guardAgent(directory));
 }
 
-async function guardServer(directory: string, agentDirectories: readonly string[]): Promise<void> {
+async function guardServer(directory: string): Promise<void> {
   const config = readServerConfig(directory);
-  const platform = config && tryOpenPlatform(config.name, config.pkiDirectory);
-  if (config === undefined || platform === undefined) return;
-  const access = readApiAccess(directory, config);
-  const { name, members, bindHost } = config;
-  // The stored members are those from the time of the join. Later ones usually have the same port.
-  const port = members.find((member) => member.name === name)?.peerAddress.port;
-  const later = access.members.filter((each) => !members.some((member) => member.name === each.name));
-  await guardServerUpgrade(platform, {
-    name,
-    ownNodes: agentDirectories.flatMap((each) => readAgentConfig(each)?.nodeName ?? []),
-    // Only the servers of `drydock up` have no `bindHost`, and their list of servers is complete.
-    apiServers:
-      bindHost === undefined ? config.apiServers : serversOf(access, config).map((each) => each.apiListen),
-    peers: [
-      ...members,
-      ...later.flatMap((each) =>
-        port === undefined ? [] : { name: each.name, peerAddress: { host: each.host, port } },
-      ),
-    ],
-  });
+  if (config === undefined) return;
+  // Only the servers of `drydock up` have no `bindHost`, and their list of servers is complete.
+  const servers =
+    config.bindHost === undefined
+      ? config.apiServers
+      : serversOf(readApiAccess(directory, config), config).map((each) => each.apiListen);
+  await rejectOldServers(config.name, config.pkiDirectory, servers);
 }
 
 async function guardAgent(directory: string): Promise<void> {
   const config = readAgentConfig(directory);
-  const platform = config && tryOpenPlatform(config.nodeName, config.pkiDirectory);
-  if (config === undefined || platform === undefined) return;
-  await guardAgentUpgrade(platform, config.nodeName, new KnownServers(config).all);
+  if (config === undefined) return;
+  await rejectOldServers(config.nodeName, config.pkiDirectory, new KnownServers(config).all);
+  for (const run of globSync('pods/*/*/*.run', { cwd: directory }))
+    if (await isLaunchedRunning(join(directory, run)))
+      throw refusal(config.nodeName, 'a container of this host');
+}
+
+async function rejectOldServers(
+  host: string,
+  pkiDirectory: string,
+  servers: readonly Address[],
+): Promise<void> {
+  const platform = tryOpenPlatform(host, pkiDirectory);
+  if (platform === undefined) return;
+  const responses = await Promise.all(
+    servers.map((server) => tryHttpGet(platform, server, oldestPeerPath, { tls: 'mutual', timeoutMillis })),
+  );
+  const old = servers.find((_, i) => responses[i]?.status === 200 && isOfOldServer(responses[i].text));
+  if (old !== undefined) throw refusal(host, `the server ${httpsUrl(old)}`);
+}
+
+function refusal(host: string, subject: string): UserError {
+  return new UserError(`cannot upgrade ${host}: ${tooOldMessage(subject)}`);
 }
 
 /** Returns undefined if the certificate is unusable. The start then repairs or reports that. */

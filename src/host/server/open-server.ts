@@ -22,7 +22,7 @@ import { usageError } from '../options.ts';
 import { checkPortsFree } from '../ports.ts';
 import { saveChosenToken } from './chosen-token.ts';
 import { guardStep } from '../../cluster/guard/guard.ts';
-import { guardJoin } from '../../cluster/guard/earlier-releases.ts';
+import { guardJoin } from '../../cluster/join/oldest-peer.ts';
 import { findFirstStartRisk } from '../guard/first-start.ts';
 import { setAsideServerToken } from '../backup/server-token.ts';
 import { stoppedServerIn } from '../backup/stopped-server.ts';

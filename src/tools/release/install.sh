@@ -22,7 +22,7 @@ The archive is looked for next to this script, unless --archive names it.
 
 The script changes nothing and exits with status 1 if:
   - the new release rejects this host's data or settings;
-  - this is a rolling upgrade from a release before 0.6.0;
+  - this is a rolling upgrade from a release before 0.7.0;
   - a cluster of three or more servers would have no quorum while this one restarts;
   - the new release would reject the pods of a workload;
   - a new cluster would start beside a running one.

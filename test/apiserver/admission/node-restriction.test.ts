@@ -59,17 +59,6 @@ describe('NodeRestriction', () => {
     expect(await admit(eviction)).toBe('pod "gone" not found');
   });
 
-  it('rejects the status of an agent of 0.5.0, but lets its successor change the Node', async () => {
-    const nodeOf = (runtime) => ({ ...node({}), status: { nodeInfo: { containerRuntimeVersion: runtime } } });
-    const old = nodeOf('drydock://0.5.0');
-    expect(await admit({ subresource: 'status', object: old, old })).toMatch(
-      /the node a runs drydock 0\.5\.0.*stop all hosts/,
-    );
-    expect(await admit({ object: old, old })).toBe('');
-    for (const runtime of ['drydock://0.6.0', 'drydock://0.10.0', 'containerd://0.5.0'])
-      expect(await admit({ subresource: 'status', object: nodeOf(runtime), old })).toBe('');
-  });
-
   it('does not apply to other users', async () => {
     expect(await admit({ user: userOf('admin', ['system:masters']) })).toBe('not handled');
   });

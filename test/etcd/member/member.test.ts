@@ -387,7 +387,7 @@ describe('a store of three members', () => {
   );
 
   it.each([
-    [1, 'This release reads version 2 and later'],
+    [2, 'This release reads version 5 and later'],
     [99, 'has peer protocol version 99, from a newer release of drydock'],
   ])('rejects a hello with peer protocol %i, and gives the reason', async (version, reason) => {
     const cluster = new StoreCluster(12);

@@ -278,7 +278,7 @@ describe('a restore beside the original', () => {
     expect((await restoreServer(directory, path, { server: {} })).config.copyOf).toEqual(config.copyOf);
     await restoreServer(directory, path, { server: {}, replace: true });
     expect((await openServer(directory, {})).config.copyOf).toBeUndefined();
-    expect([await replacedIn(directory), versionOf(directory)]).toEqual([true, 7]);
+    expect([await replacedIn(directory), versionOf(directory)]).toEqual([true, 8]);
   });
 });
 
@@ -327,7 +327,7 @@ describe('a restore on an existing server', () => {
       [join(root, 'missing'), undefined, 'failed to read'],
       [edited(ours.sealed, 'oursx', 'OURSx'), ours.token, 'was modified after it was saved'],
       [
-        edited(ours.sealed, '"format":5', '"format":7'),
+        edited(ours.sealed, '"format":6', '"format":7'),
         ours.token,
         'has snapshot format version 7, from a newer release',
       ],
@@ -516,17 +516,16 @@ it('each restore starts above the revisions of all earlier ones, whichever snaps
   expect(bumpRevision(second, 0)).toBe(second + 1e9);
 });
 
-it.each([
-  [5, {}],
-  [5, { network: { clusterDomain: 'example.test' } }],
-  [5, { appliesManifestSubdirectories: true }],
-])('saves and restores format %i for the settings %j', async (format, added) => {
-  const settings = { ...ours.keys.settings, appliesManifestSubdirectories: undefined, ...added };
-  const seal = await createSeal({ ...ours.keys, settings }, pinOf(ours.keys.ca), [ours.token]);
-  const path = join(scratch(), 'snapshot.db');
-  await writeSnapshot(path, new MemoryBackend(), 'c1', seal);
-  expect(readFileSync(path, 'latin1')).toContain(`"format":${format}`);
-  const options = { token: ours.token, server, replace: true };
-  const { config } = await restoreServer(join(scratch(), 'server'), path, options);
-  expect(readClusterKeys(config).settings).toEqual(settings);
-});
+it.each([{}, { network: { clusterDomain: 'example.test' } }, { appliesManifestSubdirectories: true }])(
+  'saves and restores the settings %j',
+  async (added) => {
+    const settings = { ...ours.keys.settings, appliesManifestSubdirectories: undefined, ...added };
+    const seal = await createSeal({ ...ours.keys, settings }, pinOf(ours.keys.ca), [ours.token]);
+    const path = join(scratch(), 'snapshot.db');
+    await writeSnapshot(path, new MemoryBackend(), 'c1', seal);
+    expect(readFileSync(path, 'latin1')).toContain('"format":6');
+    const options = { token: ours.token, server, replace: true };
+    const { config } = await restoreServer(join(scratch(), 'server'), path, options);
+    expect(readClusterKeys(config).settings).toEqual(settings);
+  },
+);

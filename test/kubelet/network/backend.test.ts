@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { backendAnnotations, usesVxlan } from '../../../src/kubelet/network/backend.ts';
 
-/** `BACKEND ADDRESS SUBNET`, where the backend `old` is an agent of an earlier release. */
+/** `BACKEND ADDRESS SUBNET`, where the backend `old` is another kubelet. */
 function endOf(text) {
   const [backend, address, subnet] = text.split(' ');
   return { address, annotations: backend === 'old' ? undefined : backendAnnotations(backend, subnet) };

@@ -1,7 +1,6 @@
 /**
  * To test with the Rust coreutils, put a directory with their programs first on the PATH, and run
- * `test/kubelet/runtime/`. With their version 0.8.0, the test of `exec` in a container of the first release
- * fails, because that release needs GNU's.
+ * `test/kubelet/runtime/`.
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';

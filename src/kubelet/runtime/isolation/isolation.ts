@@ -146,7 +146,7 @@ export interface ContainerHandle {
   readonly filter?: SeccompFilter;
   /** The run directory of the container (`ContainerPlan.runDirectory`), with symbolic links resolved. */
   readonly runFolder?: string;
-  /** The path of the tools in a container that scripts started. */
+  /** The path of the tools in a container that scripts started. Without it, 0.7.0 restarts the pod after a downgrade. */
   readonly toolsPath?: string;
   readonly input?: ContainerConfig['input'];
   /** Whether the main process has a terminal, and so runs under script(1). */

@@ -29,11 +29,8 @@ export interface ScriptDriverOptions {
   readonly toolPath: string;
 }
 
-/**
- * The maximum depth of the supervisor below the launched process. With a terminal, script(1) is its parent.
- * In containers of older releases, a shell is between the two.
- */
-const supervisorDepthMax = 2;
+/** The maximum depth of the supervisor below the launched process. With a terminal, script(1) is its parent. */
+const supervisorDepthMax = 1;
 /** How much of the output of `exec` is searched for `notStarted`. */
 const startErrorLength = 200;
 /** Matches the error that setpriv, env or perl prints when the program does not exist. */

@@ -82,14 +82,27 @@ export async function findLaunched(directory: string): Promise<DetachedProcess |
     report = await readReport(directory);
   }
   if (report === undefined) return undefined;
-  // PIDs and start times are meaningful only within one boot.
-  const isOfThisBoot = report.bootId === (currentBootId() ?? '');
-  if (isOfThisBoot && isProcessAlive(report.pid, report.startId) && !existsSync(join(directory, 'hold')))
+  if (isRunning(report) && !existsSync(join(directory, 'hold')))
     await once(spawnScript(directory, takeOverScript, evaluate), 'exit');
   return new OsDetachedProcess(
     directory,
-    isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' },
+    isOfThisBoot(report) ? report : { pid: report.pid, startId: 'of another boot' },
   );
+}
+
+/** Reports whether the program launched in `directory` is running. Unlike `findLaunched`, it changes nothing. */
+export async function isLaunchedRunning(directory: string): Promise<boolean> {
+  const report = await readReport(directory);
+  return report !== undefined && isRunning(report);
+}
+
+function isRunning(report: Report): boolean {
+  return isOfThisBoot(report) && isProcessAlive(report.pid, report.startId);
+}
+
+/** PIDs and start times are meaningful only within one boot. */
+function isOfThisBoot({ bootId }: Report): boolean {
+  return bootId === (currentBootId() ?? '');
 }
 
 function startShim(spec: LaunchSpec, prepares: boolean) {

@@ -1,15 +1,15 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { stopOutdatedPods } from '../../src/host/agent/outdated-pods.ts';
+import { removeAbandonedMemory } from '../../src/host/agent/abandoned-memory.ts';
 import { removePods } from '../../src/host/runtime/node-cleanup.ts';
 import { EmbeddedRuntime } from '../../src/kubelet/runtime/embedded-runtime.ts';
 import { ProcessIsolation } from '../../src/kubelet/runtime/isolation/process-isolation.ts';
 import { LoopbackNetwork } from '../../src/kubelet/runtime/loopback-network.ts';
 import { osWorld } from '../kubelet/worlds.ts';
 
-it('stops the pods that cannot be adopted, gracefully, and no others', async () => {
+it('stops the pods with volumes in the abandoned directory, gracefully, and no others', async () => {
   const world = await osWorld();
   const { platform, directory } = world;
   const runtime = await EmbeddedRuntime.open(platform, {
@@ -23,7 +23,7 @@ it('stops the pods that cannot be adopted, gracefully, and no others', async () 
     await world.close();
   });
   const sandboxes = {};
-  for (const name of ['current', 'empty', 'memory', 'tools']) {
+  for (const name of ['current', 'empty', 'memory']) {
     sandboxes[name] = await runtime.runPodSandbox({ namespace: 'shop', name, uid: name });
     if (name === 'empty') continue;
     const ready = join(directory, `${name}.ready`);
@@ -34,22 +34,15 @@ it('stops the pods that cannot be adopted, gracefully, and no others', async () 
   }
   const abandonedMemory = join(directory, 'shm');
   mkdirSync(join(abandonedMemory, 'memory'), { recursive: true });
-  for (const [name, toolsPath] of [['current', '/.drydock'], ['tools']]) {
-    const path = join(directory, 'pods', sandboxes[name], 'state.json');
-    const state = JSON.parse(readFileSync(path, 'utf8'));
-    Object.assign(state.containers[0].place, { boundingSet: '-all', toolsPath });
-    writeFileSync(path, JSON.stringify(state));
-  }
 
-  await stopOutdatedPods(platform, runtime, { directory, abandonedMemory });
+  await removeAbandonedMemory(platform, runtime, abandonedMemory);
   const states = {};
   for (const { id, config, state } of await runtime.listPodSandbox())
     states[config.name] = [state, ...(await runtime.listContainers(id)).map(({ exitCode }) => exitCode)];
   expect(states).toEqual({
     current: ['Ready', undefined],
-    empty: ['NotReady'],
+    empty: ['Ready'],
     memory: ['NotReady', 5],
-    tools: ['NotReady', 5],
   });
   expect(existsSync(abandonedMemory)).toBe(false);
 });
