@@ -1,14 +1,14 @@
 /**
  * The request of the `service` workload in a real run.
  *
- * Invariant: the connection is closed when the call ends. A failure of the network is a result, and not a
- * rejection.
+ * Invariants:
+ * - The connection is closed when the call ends. A failure of the network is a result, and not a rejection.
+ * - The timeout runs in the broker's process, so that a delay of this process is not taken for an outage.
  */
 
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { Address } from '../../../src/platform/network.ts';
-import type { ByteStream, Streams } from '../../../src/platform/streams.ts';
+import type { SocketBroker } from '../../../src/platform/os/net/socket-broker.ts';
 
 const statusLineLength = 'HTTP/1.1 200'.length;
 
@@ -24,35 +24,23 @@ export interface LiveRequest {
 
 /** Sends a GET request on a new connection. Returns why it failed, or undefined. */
 export async function sendRequest(
-  from: Pick<Streams, 'connect'>,
+  from: SocketBroker,
   to: Address,
   { protocol, path, headers, timeoutMillis, failingStatus }: LiveRequest,
 ): Promise<string | undefined> {
-  let settle!: (failure: string | undefined) => void;
-  const result = new Promise<string | undefined>((resolve) => (settle = resolve));
-  const timer = setTimeout(() => settle(`no response within ${timeoutMillis} ms`), timeoutMillis);
-  let head = '';
-  const data = (bytes: Uint8Array): void => {
-    head += Buffer.from(bytes.subarray(0, statusLineLength)).toString('latin1');
-    if (head.length < statusLineLength) return;
-    const status = Number(/^HTTP\/1\.[01] (\d+)/.exec(head)?.[1]);
-    settle(status < failingStatus ? undefined : `the response began with ${JSON.stringify(head)}`);
-  };
-  const closed = (error?: string): void => settle(error ?? 'the connection was closed without a response');
-  let stream: ByteStream | undefined;
+  const lines = Object.entries({ host: `${to.host}:${to.port}`, connection: 'close', ...headers }).map(
+    ([name, value]) => `${name}: ${value}\r\n`,
+  );
+  const text = `GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`;
+  const bytesMin = protocol === 'tcp' ? 0 : statusLineLength;
   try {
-    stream = await from.connect(to, { data, drained: () => {}, ended: closed, closed }, { timeoutMillis });
+    const { head, error } = await from.exchange(to, { text, bytesMin, timeoutMillis });
     if (protocol === 'tcp') return undefined;
-    const lines = Object.entries({ host: `${to.host}:${to.port}`, connection: 'close', ...headers }).map(
-      ([name, value]) => `${name}: ${value}\r\n`,
-    );
-    stream.write(encodeUtf8(`GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`));
-    return await result;
+    if (head.length < bytesMin) return error ?? 'the connection was closed without a response';
+    const status = Number(/^HTTP\/1\.[01] (\d+)/.exec(head)?.[1]);
+    return status < failingStatus ? undefined : `the response began with ${JSON.stringify(head)}`;
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     return error.message;
-  } finally {
-    clearTimeout(timer);
-    stream?.destroy();
   }
 }

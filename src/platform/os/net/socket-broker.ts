@@ -1,7 +1,10 @@
 /**
  * Opens sockets in another network namespace. Node cannot enter one, but a socket stays in the
- * namespace in which it was created. So a child there creates each socket and passes it to this process. No
- * data passes through the child, which exits when this process does.
+ * namespace in which it was created. So a child there creates each socket and passes it to this process. The
+ * child exits when this process does.
+ *
+ * Node passes one socket for each iteration of this process's event loop. On a busy machine that can be fewer than a
+ * client opens, so a request that is timed must use `exchange`, which passes none.
  *
  * Invariant: each request settles once, at the latest when the child exits.
  */
@@ -25,7 +28,7 @@ const connectMillisDefault = 5000;
 /** A paused socket reads nothing, so the child does not take the greeting of a server that speaks first. */
 const childProgram = `
 process.on('disconnect', () => process.exit(0));
-process.on('message', ({ id, protocol, host, port, timeoutMillis }) => {
+process.on('message', ({ id, protocol, host, port, timeoutMillis, text, bytesMin }) => {
   const fail = ({ code, message }) => process.send({ id, error: { code, message } });
   if (protocol === 'udp') {
     const socket = require('node:dgram').createSocket('udp4').on('error', fail);
@@ -38,18 +41,45 @@ process.on('message', ({ id, protocol, host, port, timeoutMillis }) => {
   const socket = require('node:net').connect({ host, port, noDelay: true }).pause();
   const timeout = { code: 'ETIMEDOUT', message: 'no response within ' + timeoutMillis + ' ms' };
   const timer = setTimeout(() => socket.destroy(timeout), timeoutMillis);
-  socket.on('error', (error) => (clearTimeout(timer), fail(error)));
-  socket.on('connect', () => (clearTimeout(timer), process.send({ id }, socket)));
+  const failToConnect = (error) => (clearTimeout(timer), fail(error));
+  socket.on('error', failToConnect).on('connect', () => {
+    if (protocol === 'tcp') return clearTimeout(timer), process.send({ id }, socket);
+    const response = { head: '' };
+    socket.off('error', failToConnect).on('error', ({ message }) => (response.error = message));
+    socket.on('close', () => (clearTimeout(timer), process.send({ id, response })));
+    if (bytesMin === 0) return socket.destroy();
+    socket.on('data', (bytes) => {
+      response.head += bytes.toString('latin1', 0, bytesMin - response.head.length);
+      if (response.head.length === bytesMin) socket.destroy();
+    });
+    socket.resume().write(text);
+  });
 });`;
+
+export interface Exchange {
+  /** What to send once the connection is open. */
+  readonly text: string;
+  /** How much of the response to wait for. With 0, nothing is sent. */
+  readonly bytesMin: number;
+  /** Covers the connection and the response. */
+  readonly timeoutMillis: number;
+}
+
+export interface ExchangeResponse {
+  /** The first `bytesMin` bytes as Latin-1, or fewer if the connection ended before. */
+  readonly head: string;
+  readonly error?: string;
+}
 
 interface Reply {
   readonly id: number;
+  readonly response?: ExchangeResponse;
   readonly error?: { readonly code?: string; readonly message: string };
 }
 
 export class SocketBroker {
   readonly #prefix: () => readonly string[];
-  readonly #pending = new Map<number, (error: Reply['error'], socket: unknown) => void>();
+  readonly #pending = new Map<number, (error: Reply['error'], result: unknown) => void>();
   #child: ChildProcess | undefined;
   #nextId = 0;
 
@@ -60,11 +90,16 @@ export class SocketBroker {
 
   /** Like `Streams.connect`, but without TLS. */
   readonly connect: Streams['connect'] = async (address, events, options = {}) => {
-    const socket = (await this.#request('tcp', address, options.timeoutMillis)) as Socket;
+    const socket = (await this.#request('tcp', address, options)) as Socket;
     socket.allowHalfOpen = true;
     forwardEvents(socket, events);
     return new SocketStream(socket);
   };
+
+  /** Makes one request on a new connection, all of it in the child. @throws NetworkError if it cannot connect */
+  async exchange(address: Address, exchange: Exchange): Promise<ExchangeResponse> {
+    return (await this.#request('exchange', address, exchange)) as ExchangeResponse;
+  }
 
   readonly listen: Streams['listen'] = async (address, accept) =>
     listenForStreams(address, accept, (await this.#request('listen', address)) as Server);
@@ -84,23 +119,23 @@ export class SocketBroker {
   }
 
   #request(
-    protocol: 'tcp' | 'udp' | 'listen',
+    protocol: 'tcp' | 'exchange' | 'udp' | 'listen',
     address: Address,
-    timeoutMillis = connectMillisDefault,
+    { timeoutMillis = connectMillisDefault, text, bytesMin }: Partial<Exchange> = {},
   ): Promise<unknown> {
     const id = this.#nextId++;
     const child = (this.#child ??= this.#start());
     return new Promise((resolve, reject) => {
-      this.#pending.set(id, (error, socket) => {
+      this.#pending.set(id, (error, result) => {
         this.#pending.delete(id);
-        if (socket !== undefined) return resolve(socket);
+        if (result !== undefined) return resolve(result);
         // The kernel drops a passed socket if this process has no descriptor left.
         const failure = Object.assign(new Error(error?.message ?? 'the socket was lost'), {
           code: error?.code,
         });
-        reject((protocol === 'tcp' ? connectError : listenError)(failure, address));
+        reject((protocol === 'udp' || protocol === 'listen' ? listenError : connectError)(failure, address));
       });
-      child.send({ id, protocol, ...address, timeoutMillis });
+      child.send({ id, protocol, ...address, timeoutMillis, text, bytesMin });
     });
   }
 
@@ -112,8 +147,8 @@ export class SocketBroker {
       detached: true,
     });
     const lost = (): void => void (this.#child === child && this.close());
-    child.on('message', ({ id, error }: Reply, socket) =>
-      this.#pending.get(id)?.(error, socket ?? undefined),
+    child.on('message', ({ id, error, response }: Reply, socket) =>
+      this.#pending.get(id)?.(error, socket ?? response),
     );
     return child.on('error', lost).on('exit', lost);
   }
