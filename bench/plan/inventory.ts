@@ -124,21 +124,18 @@ export class Inventory {
 
   /** Returns the DaemonSet and static pods of a node of the dump, or of a new one. Some may be pending. */
   podsOfNode(node: Node): readonly PlanPod[] {
-    let pods = this.#podsOfNode.get(node);
-    if (pods === undefined) {
+    return this.#podsOfNode.getOrInsertComputed(node, () => {
       const pending: Pod[] = [];
       const bound = podsOnNode(this.#nodePods, node, (pod) => pending.push(pod));
       const dumped = this.#nodePods.byNode.get(nameOf(node));
       const isRunning = ({ metadata: { uid } }: Pod): boolean =>
         dumped?.some(({ metadata, spec }) => metadata.uid === uid && spec.nodeName !== undefined) ?? true;
-      pods = [...bound, ...pending].map((object) => {
+      return [...bound, ...pending].map((object) => {
         const pod = this.#describe(object);
         // On a node that has other pods, the scheduler must decide whether a new daemon fits.
         return isRunning(object) ? pod : { ...pod, view: { ...pod.view, nodeName: undefined } };
       });
-      this.#podsOfNode.set(node, pods);
-    }
-    return pods;
+    });
   }
 
   /** Returns the pods of a node before any change. */

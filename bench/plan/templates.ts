@@ -25,11 +25,10 @@ const defaulted = new WeakMap<Template, Pod>();
 
 /** A pod gets defaults that its template lacks, such as requests from limits, and the host ports of `hostNetwork`. */
 function asPod(template: Template): Pod {
-  const pod =
-    defaulted.get(template) ??
-    (podResource.strategy.applyDefaults({ metadata: {}, ...template } as Pod) as Pod);
-  defaulted.set(template, pod);
-  return pod;
+  return defaulted.getOrInsertComputed(
+    template,
+    () => podResource.strategy.applyDefaults({ metadata: {}, ...template } as Pod) as Pod,
+  );
 }
 
 /** Returns why the API server would reject a new pod, although it keeps those that exist. */

@@ -36,16 +36,14 @@ const decodedServices = new WeakMap<readonly Manifest[], readonly Service[]>();
 
 /** Returns the manifests' Services, each with its namespace. */
 export function servicesIn(manifests: readonly Manifest[]): readonly Service[] {
-  const services =
-    decodedServices.get(manifests) ??
+  return decodedServices.getOrInsertComputed(manifests, () =>
     manifests
       .filter(({ object }) => isService(object))
       .map((manifest) => {
         const service = decode(manifest).object as Service;
         return { ...service, metadata: { ...service.metadata, namespace: namespaceOf(manifest)! } };
-      });
-  decodedServices.set(manifests, services);
-  return services;
+      }),
+  );
 }
 
 /** `elsewhere` has the Services whose pods only other groups run, as `namespace/name`. */

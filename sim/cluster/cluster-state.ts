@@ -121,8 +121,7 @@ export class ClusterState {
 
   /** Resolves during the event that stores the next new object of a kind, which may be another host's event. */
   nextCreation(ref: GroupKind<ApiObject>): Promise<void> {
-    const waiting = this.#awaitingCreation.get(kindKey(ref)) ?? [];
-    this.#awaitingCreation.set(kindKey(ref), waiting);
+    const waiting = this.#awaitingCreation.getOrInsert(kindKey(ref), []);
     return new Promise((resolve) => waiting.push(resolve));
   }
 
@@ -153,8 +152,7 @@ export class ClusterState {
   /** Stores or removes an object, and returns its previous version. */
   applyObject(object: ApiObject, isDeleted: boolean, revision: number): ApiObject | undefined {
     const kind = kindKey({ group: groupOf(object), kind: object.kind ?? '' });
-    const objects = this.#byKind.get(kind) ?? new Map<string, ApiObject>();
-    this.#byKind.set(kind, objects);
+    const objects = this.#byKind.getOrInsertComputed(kind, () => new Map<string, ApiObject>());
     const { namespace, name, uid } = object.metadata;
     const key = nameKey(namespace, name);
     const previous = objects.get(key);

@@ -90,7 +90,7 @@ export class Exemptions {
 
   /** Returns `hasCause`, and counts the subject if it is true. */
   grant(name: Exemption, subject: string, hasCause: boolean): boolean {
-    if (hasCause) this.#subjects.set(name, (this.#subjects.get(name) ?? new Set<string>()).add(subject));
+    if (hasCause) this.#subjects.getOrInsertComputed(name, () => new Set<string>()).add(subject);
     return hasCause;
   }
 

@@ -120,16 +120,13 @@ export class ObjectHistory {
   }
 
   addPosition(cache: string, revision: number, relisted: boolean, atMillis: number): void {
-    let positions = this.#positions.get(cache);
-    if (positions === undefined) this.#positions.set(cache, (positions = []));
+    const positions = this.#positions.getOrInsert(cache, []);
     const list = (relisted ? undefined : positions.at(-1)?.list) ?? { revision, atMillis };
     positions.push({ revision, atMillis, list });
   }
 
   #index(key: string, track: Track): void {
-    const tracks = this.#indexed.get(key);
-    if (tracks === undefined) this.#indexed.set(key, new Set([track]));
-    else tracks.add(track);
+    this.#indexed.getOrInsertComputed(key, () => new Set()).add(track);
   }
 
   /** Drops what was superseded before the previous call. */

@@ -267,8 +267,7 @@ export class RequestTracker implements HttpListener {
 
   /** A controller's first request waits for its token, however many attempts that takes. */
   #tokenRequested(client: string, guest: string | undefined): ExchangeEnded {
-    const sinceMillis = this.#awaitingToken.get(client) ?? this.#world.now;
-    this.#awaitingToken.set(client, sinceMillis);
+    const sinceMillis = this.#awaitingToken.getOrInsertComputed(client, () => this.#world.now);
     return (status = 500) => {
       if (status < 300) this.#awaitingToken.delete(client);
       if (guest === undefined) this.#ended(client, sinceMillis);
@@ -287,9 +286,7 @@ export class RequestTracker implements HttpListener {
     const token = http.headers['authorization'];
     if (token === undefined) return claimedUser(http, identity);
     if (this.#usersByToken.size >= tokensMax) this.#usersByToken.clear();
-    const user = this.#usersByToken.get(token) ?? claimedUser(http, identity);
-    this.#usersByToken.set(token, user);
-    return user;
+    return this.#usersByToken.getOrInsertComputed(token, () => claimedUser(http, identity));
   }
 }
 

@@ -79,7 +79,7 @@ export function causeKey({ reason, culprit }: Diagnosis): string {
 /** Keeps the first of the causes that have the same key. */
 export function distinctCauses(causes: readonly Cause[]): readonly Cause[] {
   const first = new Map<string, Cause>();
-  for (const cause of causes) if (!first.has(causeKey(cause))) first.set(causeKey(cause), cause);
+  for (const cause of causes) first.getOrInsert(causeKey(cause), cause);
   return [...first.values()];
 }
 

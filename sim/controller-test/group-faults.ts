@@ -14,8 +14,7 @@ export function groupFaults(faults: readonly Fault[]): readonly (readonly Fault[
   const byType = new Map<string, Fault[][]>();
   for (const fault of faults) {
     const type = `${fault.fault} ${skipsChange(fault)} ${isEarlyDeletion(fault)}`;
-    const runs = byType.get(type) ?? [];
-    byType.set(type, runs);
+    const runs = byType.getOrInsert(type, []);
     const run = runs.find((others) => fits(fault, others));
     if (run === undefined) runs.push([fault]);
     else run.push(fault);

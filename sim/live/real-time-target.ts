@@ -39,12 +39,7 @@ export abstract class RealTimeTarget<P extends TargetPath> implements FaultTarge
 
   path(from: TargetHost, to: TargetHost): P {
     const name = `${from.name}->${to.name}`;
-    let path = this.#paths.get(name);
-    if (path === undefined) {
-      path = this.makePath(from, to);
-      this.#paths.set(name, path);
-    }
-    return path;
+    return this.#paths.getOrInsertComputed(name, () => this.makePath(from, to));
   }
 
   cut(a: TargetHost, b: TargetHost): void {

@@ -52,8 +52,7 @@ export class HiddenValues {
   /** It also replaces a number, so that the field keeps its type. */
   numberOf(value: string): number {
     this.#count++;
-    if (!this.#numbers.has(value)) this.#numbers.set(value, this.#numbers.size + 1);
-    return this.#numbers.get(value)!;
+    return this.#numbers.getOrInsertComputed(value, () => this.#numbers.size + 1);
   }
 
   /** Adds the value of a Secret or a credential. `kept` is the part of it that an exported copy still has. */

@@ -80,8 +80,7 @@ export class KnownValues<V extends KnownValue> {
   }
 
   #patternOf(value: V): RegExp {
-    if (!this.#patterns.has(value)) this.#patterns.set(value, patternOf(value));
-    return this.#patterns.get(value)!;
+    return this.#patterns.getOrInsertComputed(value, () => patternOf(value));
   }
 }
 

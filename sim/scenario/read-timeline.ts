@@ -62,7 +62,7 @@ export function readTimeline(
     const value = action && readValue(action, raw, { path, scope, locate }, report);
     if (raw.as !== undefined) {
       checkName(raw.as, [...path, 'as'], scope, report);
-      if (!names.has(raw.as)) names.set(raw.as, line);
+      names.getOrInsert(raw.as, line);
     }
     if (trigger !== undefined && action !== undefined) {
       const optional = raw.else === 'skip';

@@ -40,8 +40,7 @@ export function compileOnDemand(root: Schema): (value: unknown) => boolean {
     errors: false,
     validate: (schemaOf: () => Schema, value: unknown) => {
       const schema = schemaOf();
-      if (!validators.has(schema)) validators.set(schema, compile(schema));
-      return validators.get(schema)!(value);
+      return validators.getOrInsertComputed(schema, () => compile(schema))(value);
     },
   });
   return compile(root);

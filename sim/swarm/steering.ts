@@ -83,9 +83,7 @@ class CoverageModel {
   learn(features: readonly string[], reached: ReadonlySet<string>): void {
     this.runs++;
     for (const name of reached) {
-      const target = this.#targets.get(name) ?? { runs: 0, weights: new Map<string, number>() };
-      this.#targets.set(name, target);
-      target.runs++;
+      this.#targets.getOrInsertComputed(name, () => ({ runs: 0, weights: new Map<string, number>() })).runs++;
     }
     for (const [name, { weights }] of this.#targets) {
       const step = learningRate * (Number(reached.has(name)) - probabilityOf(features, weights));

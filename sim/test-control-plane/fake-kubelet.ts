@@ -143,8 +143,7 @@ export class FakeKubelet {
   #admit(key: ObjectKey, pod: Pod, { spec, status }: Node): RunningPod | undefined {
     const hostIP = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '';
     const cidr = (parseCidr(spec.podCIDR ?? '')?.size ?? 0) >= 4 ? spec.podCIDR! : sparePodCidr;
-    const pool = this.#poolsByCidr.get(cidr) ?? new AddressPool(cidr);
-    this.#poolsByCidr.set(cidr, pool);
+    const pool = this.#poolsByCidr.getOrInsertComputed(cidr, () => new AddressPool(cidr));
     const ip = pool.allocate();
     if (ip === undefined) return undefined;
     const running = {

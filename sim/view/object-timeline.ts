@@ -84,9 +84,7 @@ export class ObjectTimeline {
 function changesByObject({ objects }: Recording): ReadonlyMap<string, readonly RecordedObject[]> {
   const byObject = new Map<string, RecordedObject[]>();
   for (const change of objects) {
-    const changes = byObject.get(change.object) ?? [];
-    changes.push(change);
-    byObject.set(change.object, changes);
+    byObject.getOrInsert(change.object, []).push(change);
   }
   return byObject;
 }

@@ -114,12 +114,10 @@ export class ServerMetrics {
   measured(etcd: EtcdClient, { group, resource }: Resource): EtcdClient {
     const byOperation = new Map<string, readonly [Counter, Histogram]>();
     const observe = (operation: string, millis: number): void => {
-      let series = byOperation.get(operation);
-      if (series === undefined) {
+      const series = byOperation.getOrInsertComputed(operation, () => {
         const labels = [group, operation, resource];
-        series = [this.#storeRequests.of(...labels), this.#storeDurations.of(...labels)];
-        byOperation.set(operation, series);
-      }
+        return [this.#storeRequests.of(...labels), this.#storeDurations.of(...labels)];
+      });
       series[0].add();
       series[1].observe(millis / 1000);
     };

@@ -196,12 +196,10 @@ class Family<T extends { samples(labels: Labels): readonly Sample[] }> {
 
   #ensure(values: readonly string[]): T {
     const key = values.join('\0');
-    const series = this.#series.get(key) ?? {
+    return this.#series.getOrInsertComputed(key, () => ({
       labels: labelsOf(this.#labelNames, values),
       metric: this.#create(),
-    };
-    this.#series.set(key, series);
-    return series.metric;
+    })).metric;
   }
 }
 

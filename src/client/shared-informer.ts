@@ -243,14 +243,12 @@ export class Informers {
   /** Returns the shared informer, creating it if needed. All informers must be requested before `run`. */
   get<T extends ApiObject>(ref: ResourceRef<T>, selection: Selection = {}): Informer<T> {
     const key = informerKey(ref, selection);
-    let informer = this.#informers.get(key);
-    if (informer === undefined) {
-      informer = createInformer<ApiObject>(this.#client, this.#platform, ref, {
+    const informer = this.#informers.getOrInsertComputed(key, () =>
+      createInformer<ApiObject>(this.#client, this.#platform, ref, {
         ...selection,
         backoff: this.#backoff,
-      });
-      this.#informers.set(key, informer);
-    }
+      }),
+    );
     // The cast is safe because the key includes the resource, which determines T.
     return informer as Informer<T>;
   }

@@ -29,13 +29,12 @@ export class PolledValues {
     const now = this.#clock.monotonicMillis();
     for (const [other, { usedMillis }] of this.#entries)
       if (now - usedMillis > unusedMillisMax) this.#entries.delete(other);
-    const entry = this.#entries.get(key) ?? {
+    const entry = this.#entries.getOrInsertComputed(key, () => ({
       value: undefined,
       isLoading: false,
       loadedMillis: -Infinity,
       usedMillis: now,
-    };
-    this.#entries.set(key, entry);
+    }));
     entry.usedMillis = now;
     if (!entry.isLoading && now - entry.loadedMillis >= intervalMillis) {
       entry.isLoading = true;

@@ -5,10 +5,10 @@ import { keyOf } from '../client/informer.ts';
 export function endpointsByService(
   slices: readonly EndpointSlice[],
 ): ReadonlyMap<string, readonly Endpoint[]> {
-  const byService = new Map<string, readonly Endpoint[]>();
+  const byService = new Map<string, Endpoint[]>();
   for (const { metadata, endpoints } of slices) {
     const key = `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
-    byService.set(key, [...(byService.get(key) ?? []), ...(endpoints ?? [])]);
+    byService.getOrInsert(key, []).push(...(endpoints ?? []));
   }
   return byService;
 }

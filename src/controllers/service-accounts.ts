@@ -44,12 +44,9 @@ export class ControllerAccounts {
   ensureToken(name: string, signal: AbortSignal): Promise<void> | undefined {
     const known = this.#tokens.get(name);
     if (known !== undefined && !isMisdated(this.#platform.clock, known)) return undefined;
-    let pending = this.#pendingTokens.get(name);
-    if (pending === undefined) {
-      pending = this.#renew(name, signal).finally(() => this.#pendingTokens.delete(name));
-      this.#pendingTokens.set(name, pending);
-    }
-    return pending;
+    return this.#pendingTokens.getOrInsertComputed(name, () =>
+      this.#renew(name, signal).finally(() => this.#pendingTokens.delete(name)),
+    );
   }
 
   /** Returns a client that authenticates as the account. Await `ensureToken` before its first request. */

@@ -29,9 +29,7 @@ const stateCache = new WeakMap<Pod, PodState>();
  * container cannot run.
  */
 export function podStateOf(pod: Pod): PodState {
-  let state = stateCache.get(pod);
-  if (state === undefined) stateCache.set(pod, (state = classify(pod)));
-  return state;
+  return stateCache.getOrInsertComputed(pod, () => classify(pod));
 }
 
 function classify(pod: ShownPod): PodState {

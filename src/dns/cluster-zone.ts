@@ -169,9 +169,7 @@ export class ClusterZone {
     const from = this.#options.slices.list();
     if (this.#slicesOf.from !== from) this.#slicesOf = { from, groups: groupByService(from) };
     const slices = this.#slicesOf.groups.get(`${metadata.namespace}/${metadata.name}`) ?? [];
-    const endpoints = this.#endpoints.get(slices) ?? slices.flatMap(readyEndpointsOf);
-    this.#endpoints.set(slices, endpoints);
-    return endpoints;
+    return this.#endpoints.getOrInsertComputed(slices, () => slices.flatMap(readyEndpointsOf));
   }
 
   /** Returns the reverse name of a ClusterIP or of a headless Service's endpoint. */

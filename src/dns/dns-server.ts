@@ -163,8 +163,7 @@ export class DnsServer {
     const domain = domainsOf(name).find((each) => forward.has(each));
     if (domain === undefined) return this.#upstream;
     const options = { ...this.#options, upstream: () => this.#settings.forward.get(domain) ?? [] };
-    if (!upstreams.has(domain)) upstreams.set(domain, new Upstream(this.#platform, options));
-    return upstreams.get(domain)!;
+    return upstreams.getOrInsertComputed(domain, () => new Upstream(this.#platform, options));
   }
 
   #resolveLocally(name: string, type: number): DnsResponse | Alias | undefined {

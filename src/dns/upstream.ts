@@ -80,18 +80,16 @@ export class Upstream {
 
   async #lookUp(key: string, query: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
     if (this.#pending >= pendingMax) return undefined;
-    let lookup = this.#lookups.get(key);
-    if (lookup === undefined) {
+    const lookup = this.#lookups.getOrInsertComputed(key, () => {
       // A late response of a replaced server must not enter the new cache.
       const cache = this.#cache;
-      lookup = this.#queryServers(query, transport)
+      return this.#queryServers(query, transport)
         .then((response) => {
           if (response !== undefined) cache.set(key, response);
           return response;
         })
         .finally(() => this.#lookups.delete(key));
-      this.#lookups.set(key, lookup);
-    }
+    });
     this.#pending++;
     return await lookup.finally(() => this.#pending--);
   }

@@ -94,11 +94,12 @@ export class UnreadResponses {
   hold(queue: ResponseQueue, message: readonly Uint8Array[], length: number): readonly Uint8Array[] {
     // A small message would keep whole slabs in memory.
     const pieces = length <= 4 * slabPieceBytesMax ? message.map(withoutSlab) : message;
-    let account = this.#accounts.get(queue);
-    if (account === undefined) {
-      account = { ownBytes: 0, buffers: new Map(), progress: queue.progress, idleMillis: 0 };
-      this.#accounts.set(queue, account);
-    }
+    const account = this.#accounts.getOrInsertComputed(queue, () => ({
+      ownBytes: 0,
+      buffers: new Map(),
+      progress: queue.progress,
+      idleMillis: 0,
+    }));
     this.#count(account, pieces, 1);
     this.#scheduleCheck();
     return pieces;

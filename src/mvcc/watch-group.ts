@@ -101,9 +101,7 @@ export class WatchGroup {
       this.#ranges.add(watcher.from, watcher.end, watcher);
       return;
     }
-    const same = this.#keys.get(watcher.from);
-    if (same === undefined) this.#keys.set(watcher.from, new Set([watcher]));
-    else same.add(watcher);
+    this.#keys.getOrInsertComputed(watcher.from, () => new Set()).add(watcher);
   }
 
   /** Removes a watcher, and sets its `next` to the first revision that it has not received whole. */

@@ -126,7 +126,7 @@ export function policyObjects(
         );
         chains.set(qualifiedName(family, chain), rules);
       }
-      for (const ip of ips) chainsByIp.set(ip, [...(chainsByIp.get(ip) ?? []), chain]);
+      for (const ip of ips) chainsByIp.getOrInsert(ip, []).push(chain);
     }
     for (const [ip, own] of chainsByIp) {
       const family = familyOf(ip);
@@ -259,9 +259,7 @@ class PeerIndex {
     });
     for (const each of this.all) {
       const namespace = each.pod.metadata.namespace ?? '';
-      const group = this.#byNamespace.get(namespace);
-      if (group === undefined) this.#byNamespace.set(namespace, [each]);
-      else group.push(each);
+      this.#byNamespace.getOrInsert(namespace, []).push(each);
     }
     this.#namespaces = namespaces;
   }

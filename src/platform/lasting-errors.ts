@@ -58,8 +58,7 @@ export class LastingErrors {
 
   /** Call this after every failed attempt. It replaces the error with the same component and object. */
   publish(failure: Failure): void {
-    const entries = this.#components.get(failure.component) ?? new Map<string, Entry>();
-    this.#components.set(failure.component, entries);
+    const entries = this.#components.getOrInsertComputed(failure.component, () => new Map<string, Entry>());
     this.#dropEnded(entries);
     const previous = entries.get(failure.object);
     if (previous === undefined && entries.size >= errorsPerComponentMax) return;

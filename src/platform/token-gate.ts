@@ -30,8 +30,7 @@ export class TokenGate extends StreamGate<string> {
 
   track(token: string, close: () => void): () => void {
     const stream = { close };
-    const entry = this.#open.get(token) ?? { streams: new Set(), isChecking: false };
-    this.#open.set(token, entry);
+    const entry = this.#open.getOrInsertComputed(token, () => ({ streams: new Set(), isChecking: false }));
     entry.streams.add(stream);
     this.#schedule();
     return () => {

@@ -35,8 +35,7 @@ export class UnfinishedBodies {
 
   /** Begins a body from the client at `remoteHost`. `onDropped` may be called by any `append`. */
   open(remoteHost: string, onDropped: () => void): UnfinishedBody {
-    const client = this.#clients.get(remoteHost) ?? { bytes: 0, drops: new Set() };
-    this.#clients.set(remoteHost, client);
+    const client = this.#clients.getOrInsertComputed(remoteHost, () => ({ bytes: 0, drops: new Set() }));
     // Chunks are copied, because a small one can keep a large network buffer alive.
     let buffer: Uint8Array = emptyBytes;
     let length = 0;

@@ -65,7 +65,7 @@ export function buildProxyTable(
     for (const value of entry.skipped) skipped.push(value);
     for (const rule of entry.rules) {
       // Two Services never share an address, but stale caches can make it appear so.
-      if (!rules.has(rule.key)) rules.set(rule.key, rule);
+      rules.getOrInsert(rule.key, rule);
     }
   }
   for (const name of built.keys()) if (!names.has(name)) built.delete(name);

@@ -38,8 +38,7 @@ export class UserspaceBackend implements ProxyBackend {
     // Listeners close before any opens, because an address may move from one Service to another.
     for (const key of [...change.removed, ...desired.keys()]) await this.#closeExcept(key, desired.get(key));
     for (const [key, frontends] of desired) {
-      const listeners = this.#listeners.get(key) ?? new Map<string, ServiceListener>();
-      this.#listeners.set(key, listeners);
+      const listeners = this.#listeners.getOrInsertComputed(key, () => new Map<string, ServiceListener>());
       for (const [name, frontend] of frontends) {
         const known = listeners.get(name);
         if (known !== undefined) {

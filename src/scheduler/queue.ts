@@ -186,11 +186,11 @@ export class SchedulingQueue implements PodQueue {
     this.#forgetUnschedulable(uid);
     if (this.#hadRelevantEvent(uid, shape, rejectors)) return this.#requeue(waiting, nowMillis);
     this.#byFailure.set(uid, waiting);
-    let group = this.#unschedulable.get(shape);
-    if (group === undefined) {
-      group = { rejectors: new Set(), requeuesOnAnyEvent: false, pods: new Map() };
-      this.#unschedulable.set(shape, group);
-    }
+    const group = this.#unschedulable.getOrInsertComputed(shape, () => ({
+      rejectors: new Set(),
+      requeuesOnAnyEvent: false,
+      pods: new Map(),
+    }));
     group.pods.set(uid, waiting);
     if (rejectors.size === 0) group.requeuesOnAnyEvent = true;
     for (const name of rejectors) group.rejectors.add(name);

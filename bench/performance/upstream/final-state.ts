@@ -53,10 +53,8 @@ function finalStateOf(objects: readonly ApiObject[]): FinalState {
   for (const object of objects) {
     const { kind = '', metadata } = object;
     const group = `${kind} ${metadata.namespace ?? ''}/${normalize(metadata.name)}`;
-    const fields = groups.get(group) ?? new Map<string, string[]>();
-    groups.set(group, fields);
-    for (const [path, value] of fieldsOf(object, kind))
-      fields.set(path, [...(fields.get(path) ?? []), value]);
+    const fields = groups.getOrInsertComputed(group, () => new Map<string, string[]>());
+    for (const [path, value] of fieldsOf(object, kind)) fields.getOrInsert(path, []).push(value);
     fields.set(kind, [String(Number(fields.get(kind) ?? 0) + 1)]);
   }
   const textsOf = (fields: Map<string, string[]>) =>

@@ -71,7 +71,7 @@ class Totals {
   add(seed: number, ours: StoredRun, upstream: StoredRun): void {
     const { counts } = this;
     const record = (cause: string, symptom: string): void => {
-      this.seedsByCause.set(cause, (this.seedsByCause.get(cause) ?? new Set<number>()).add(seed));
+      this.seedsByCause.getOrInsertComputed(cause, () => new Set<number>()).add(seed);
       console.log(`  ${cause}: ${symptom}`);
     };
     console.log(`seed ${seed}: drydock ${ours.report.verdict}, upstream ${upstream.report.verdict}`);

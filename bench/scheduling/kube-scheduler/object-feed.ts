@@ -60,14 +60,12 @@ export function serveObjects(load: Load, listener: FeedListener): ObjectFeed {
   }
   const collections = new Map<string, Collection>();
   const collectionOf = (resource: string): Collection => {
-    if (!collections.has(resource))
-      collections.set(resource, {
-        texts: new Map(),
-        watches: new Map(),
-        changedAtVersion: 0,
-        awaitsWatch: false,
-      });
-    return collections.get(resource)!;
+    return collections.getOrInsertComputed(resource, () => ({
+      texts: new Map(),
+      watches: new Map(),
+      changedAtVersion: 0,
+      awaitsWatch: false,
+    }));
   };
   for (const resource of ['pods', 'nodes']) collectionOf(resource).awaitsWatch = true;
   let version = 1;

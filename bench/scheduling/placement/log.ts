@@ -129,9 +129,10 @@ export class PlacementLog {
     const gpus =
       gpu === undefined ? 0 : (gpu.count * (share.requests?.gpuMilli ?? gpu.milli)) / wholeGpuMilli;
     const key = requests === shape.requests ? shape : `${milliCpu} ${memoryBytes} ${gpus}`;
-    if (!this.#sizeIndexes.has(key))
-      this.#sizeIndexes.set(key, this.#sizes.push({ cpus: milliCpu / 1000, memoryBytes, gpus }) - 1);
-    return this.#sizeIndexes.get(key)!;
+    return this.#sizeIndexes.getOrInsertComputed(
+      key,
+      () => this.#sizes.push({ cpus: milliCpu / 1000, memoryBytes, gpus }) - 1,
+    );
   }
 
   #write(value: number): void {

@@ -11,8 +11,7 @@ export class Dependencies {
       if (after === undefined) continue;
       this.#obstacles.set(index, after.length + 1);
       for (const other of after) {
-        if (!this.#dependents.has(other)) this.#dependents.set(other, []);
-        this.#dependents.get(other)!.push(index);
+        this.#dependents.getOrInsert(other, []).push(index);
       }
     }
   }

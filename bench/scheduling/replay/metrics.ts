@@ -180,9 +180,7 @@ export const metrics: readonly BuiltInMetric[] = [
     of: ({ jobs }) => {
       const byTenant = new Map<string, number[]>();
       for (const job of jobs.filter(hasEnded)) {
-        const slowdowns = byTenant.get(job.tenant) ?? [];
-        slowdowns.push(slowdownOf(job));
-        byTenant.set(job.tenant, slowdowns);
+        byTenant.getOrInsert(job.tenant, []).push(slowdownOf(job));
       }
       const served = [...byTenant.values()].map((slowdowns) => 1 / meanOf(slowdowns));
       if (served.length === 0) return undefined;

@@ -70,7 +70,7 @@ export class PoolDemand {
     const kind = kindOf(job);
     this.#shadow.remove(job);
     this.#reserved.delete(job);
-    this.#unreserved.set(kind, (this.#unreserved.get(kind) ?? new Set<JobState>()).add(job));
+    this.#unreserved.getOrInsertComputed(kind, () => new Set<JobState>()).add(job);
   }
 
   #dequeue(job: JobState): void {

@@ -212,8 +212,7 @@ export class UtilizationTracker {
   }
 
   #countReplicas(application: string, node: string, pods: number, atMillis: number): void {
-    const counts = this.#replicas.get(application) ?? new Map<string, number>();
-    this.#replicas.set(application, counts);
+    const counts = this.#replicas.getOrInsertComputed(application, () => new Map<string, number>());
     const isOnOneNode = (): boolean => counts.size === 1 && [...counts.values()][0]! > 1;
     if (isOnOneNode()) this.#gauges.singleNode.add(-1, atMillis);
     counts.set(node, (counts.get(node) ?? 0) + pods);

@@ -89,11 +89,13 @@ export class WakeQueue implements PodQueue {
 
   add(pod: PodView, nowMillis: number): void {
     const job = this.#rules.jobOf(pod);
-    let unit = this.#byJob.get(job);
-    if (unit === undefined) {
-      unit = { job, sequence: this.#sequence++, entries: new Map(), podCount: 0, ticket: undefined };
-      this.#byJob.set(job, unit);
-    }
+    const unit = this.#byJob.getOrInsertComputed(job, () => ({
+      job,
+      sequence: this.#sequence++,
+      entries: new Map(),
+      podCount: 0,
+      ticket: undefined,
+    }));
     this.#byUid.set(pod.uid, unit);
     unit.podCount++;
     const entry = { pod, queuedAtMillis: nowMillis, attempts: 0 };
@@ -190,9 +192,10 @@ export class WakeQueue implements PodQueue {
   }
 
   #sleep(unit: Unit, entry: QueuedPod, condition: WakeCondition): void {
-    let group = this.#groups.get(condition);
-    if (group === undefined)
-      this.#groups.set(condition, (group = { condition, tickets: new Heap(this.#isBefore) }));
+    const group = this.#groups.getOrInsertComputed(condition, () => ({
+      condition,
+      tickets: new Heap(this.#isBefore),
+    }));
     unit.ticket = { unit, entry, group };
     group.tickets.push(unit.ticket);
     this.#asleep.add(group);

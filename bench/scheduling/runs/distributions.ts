@@ -87,8 +87,7 @@ function groupJobs<Key>(jobs: readonly JobRecord[], keyOf: (job: JobRecord) => K
   const groups = new Map<Key, JobGroup<Key>>();
   for (const job of jobs) {
     const key = keyOf(job);
-    let group = groups.get(key);
-    if (group === undefined) groups.set(key, (group = { key, ...emptyTotals() }));
+    const group = groups.getOrInsertComputed(key, () => ({ key, ...emptyTotals() }));
     group.jobs++;
     if (job.startMillis !== null) {
       group.started++;

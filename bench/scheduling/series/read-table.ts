@@ -69,8 +69,9 @@ export function readSeriesTable(
       try {
         const value = valueOf(row, column);
         const key = `${column}\n${keyOf(subject)}`;
-        if (!tracks.has(key)) tracks.set(key, { column, subject, times: [], values: [] });
-        tracks.get(key)!.times.push(millis);
+        tracks
+          .getOrInsertComputed(key, () => ({ column, subject, times: [], values: [] }))
+          .times.push(millis);
         tracks.get(key)!.values.push(value);
       } catch (error) {
         if (!(error instanceof RowError)) throw error;

@@ -103,8 +103,7 @@ function describeCount(verb: string, noun: string, { reason, count, examples }: 
 }
 
 function add(counts: Counts, reason: string, origin: Origin): void {
-  let entry = counts.get(reason);
-  if (entry === undefined) counts.set(reason, (entry = { reason, count: 0, examples: [] }));
+  const entry = counts.getOrInsertComputed(reason, () => ({ reason, count: 0, examples: [] }));
   entry.count++;
   if (origin !== undefined && entry.examples.length < examplesMax) entry.examples.push(describe(origin));
 }

@@ -253,8 +253,7 @@ export class ApplicationMonitor implements Checker {
   #schedule(sampler: Sampler, { network, faults }: Evidence): void {
     const { world } = network;
     const { everyMillis } = sampler;
-    const group = this.#samplers.get(everyMillis) ?? [];
-    this.#samplers.set(everyMillis, group);
+    const group = this.#samplers.getOrInsert(everyMillis, []);
     if (group.push(sampler) > 1) return;
     const tick = (): void => {
       if (this.#context === undefined) return;

@@ -52,7 +52,7 @@ export class ControllerCandidates {
     for (const container of network.containers()) {
       if (!container.facts.ready || faults.since(container.facts.node, network.world.now)) continue;
       const id = workloadId(workloadOf(container.pod, state));
-      working.set(id, [...(working.get(id) ?? []), container]);
+      working.getOrInsert(id, []).push(container);
     }
     const previous = this.#candidates;
     this.#candidates = new Map();

@@ -169,9 +169,12 @@ export class JobHealth {
   }
 
   #totalsOf({ metadata: { uid } }: ApiObject): Totals {
-    const totals = this.#totals.get(uid) ?? { started: 0, succeeded: 0, runningMax: 0, running: new Map() };
-    this.#totals.set(uid, totals);
-    return totals;
+    return this.#totals.getOrInsertComputed(uid, () => ({
+      started: 0,
+      succeeded: 0,
+      runningMax: 0,
+      running: new Map(),
+    }));
   }
 }
 

@@ -245,8 +245,10 @@ export class OutageTracker {
 
   /** Gives a streak the cause of most of its failures, which under load is often not that of the first. */
   #countCause(streak: Streak, request: FailedRequest, count: number): void {
-    const cause = streak.causes.get(causeOf(request)) ?? { example: request, failures: 0 };
-    streak.causes.set(causeOf(request), cause);
+    const cause = streak.causes.getOrInsertComputed(causeOf(request), () => ({
+      example: request,
+      failures: 0,
+    }));
     cause.failures += count;
     const main = (streak.mainCause ??= cause);
     if (cause.failures <= main.failures) return;

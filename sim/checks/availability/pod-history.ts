@@ -82,8 +82,10 @@ export class PodHistory {
   }
 
   #update(pod: Pod, isRemoved: boolean, atMillis: number): void {
-    const record = this.#records.get(pod.metadata.uid) ?? { pod, createdMillis: atMillis };
-    this.#records.set(pod.metadata.uid, record);
+    const record = this.#records.getOrInsertComputed(pod.metadata.uid, () => ({
+      pod,
+      createdMillis: atMillis,
+    }));
     const [before, after] = [record.pod, pod].map(({ metadata }) =>
       labelKeys(metadata.namespace, metadata.labels),
     );
@@ -91,8 +93,7 @@ export class PodHistory {
       record,
       before!.filter((key) => !after!.includes(key)),
     );
-    for (const key of after!)
-      this.#byLabel.set(key, (this.#byLabel.get(key) ?? new Set<PodRecord>()).add(record));
+    for (const key of after!) this.#byLabel.getOrInsertComputed(key, () => new Set<PodRecord>()).add(record);
     if (record.upMillis !== undefined && isPodReady(pod) && !isPodReady(record.pod))
       record.upMillis = atMillis;
     record.pod = pod;

@@ -222,8 +222,7 @@ export class ServiceClient {
       const sent = 'published' in plan ? plan : undefined;
       const tried = sent?.tried.map(({ ip }) => ip) ?? [];
       const key = `${tried.join()} ${sent?.host.name} ${failure.isSilent} ${failure.isOfServer} ${failure.isDenied}`;
-      const isLost =
-        verdicts.get(key) ??
+      return verdicts.getOrInsertComputed(key, () =>
         this.#losses.isLost(
           sent?.service ?? this.#service!,
           { ...failure, sentMillis, tried },
@@ -233,9 +232,8 @@ export class ServiceClient {
               (path?.keptNodes.length ?? 0) > 0 ||
               faults.since(sent?.host.name ?? '', sentMillis) !== undefined,
           },
-        );
-      verdicts.set(key, isLost);
-      return isLost;
+        ),
+      );
     }).length;
   }
 

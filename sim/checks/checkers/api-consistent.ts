@@ -24,8 +24,7 @@ export class ApiConsistent implements Checker {
         const { kind, metadata } = observation.object;
         if (kind !== 'ConfigMap') return undefined;
         const key = `${metadata.namespace}/${metadata.name}`;
-        const versions = this.#maps.get(key) ?? [];
-        this.#maps.set(key, versions);
+        const versions = this.#maps.getOrInsert(key, []);
         const version = observation.change === 'DELETED' ? undefined : observation.revision;
         versions.push({ revision: observation.revision, version });
         return undefined;

@@ -226,21 +226,16 @@ export class LeaseRules implements Checker {
   }
 
   #lease(id: LeaseId): Lease {
-    let lease = this.#leases.get(id);
-    if (lease === undefined) {
-      lease = {
-        id,
-        requestedAtMillis: 0,
-        ttlSeconds: 0,
-        guarantee: 'never granted',
-        keys: new Set(),
-        revoking: false,
-        endedAt: undefined,
-        checkpointSeconds: 0,
-      };
-      this.#leases.set(id, lease);
-    }
-    return lease;
+    return this.#leases.getOrInsertComputed(id, () => ({
+      id,
+      requestedAtMillis: 0,
+      ttlSeconds: 0,
+      guarantee: 'never granted',
+      keys: new Set(),
+      revoking: false,
+      endedAt: undefined,
+      checkpointSeconds: 0,
+    }));
   }
 
   #violation(atMillis: number, message: string | undefined): Violation | undefined {

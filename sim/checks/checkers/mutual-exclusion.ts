@@ -51,8 +51,7 @@ export class MutualExclusion extends FactChecker {
     for (const { type, kv } of events) {
       const lock = lockOf(kv.key);
       if (lock !== undefined) {
-        const keys = this.#lockKeys.get(lock) ?? new Map<string, number>();
-        this.#lockKeys.set(lock, keys);
+        const keys = this.#lockKeys.getOrInsertComputed(lock, () => new Map<string, number>());
         if (type === 'delete') keys.delete(kv.key);
         else keys.set(kv.key, kv.createRevision);
       }

@@ -87,8 +87,7 @@ export class NoHotLoop implements Checker {
   #count(observation: Observation & { type: 'object-changed' }, state: ClusterState): Violation | undefined {
     const { object, change, request, atMillis } = observation;
     const { uid, name, namespace, ownerReferences: [owner] = [] } = object.metadata;
-    const causes = this.#causes.get(namespace) ?? new Window();
-    this.#causes.set(namespace, causes);
+    const causes = this.#causes.getOrInsertComputed(namespace, () => new Window());
     // Real runs do not attribute changes. There, the `api` workload's ConfigMaps are the ones that users write.
     const isByUser = request === undefined ? object.kind === 'ConfigMap' : isFromUser(request);
     if (isByUser || object.kind === 'Pod') causes.add(atMillis);
@@ -126,12 +125,12 @@ export class NoHotLoop implements Checker {
   #groupOf({ kind, metadata: { ownerReferences, namespace, name } }: ApiObject): Group {
     // An object without an owner is identified by name, so that deleting and recreating it counts too.
     const key = `${kind} ${ownerReferences?.[0]?.uid ?? `${namespace}/${name}`}`;
-    let group = this.#groups.get(key);
-    if (group === undefined) {
-      group = { changes: new Window(), alive: new Set(), peak: 0, generation: undefined };
-      this.#groups.set(key, group);
-    }
-    return group;
+    return this.#groups.getOrInsertComputed(key, () => ({
+      changes: new Window(),
+      alive: new Set(),
+      peak: 0,
+      generation: undefined,
+    }));
   }
 
   /** As in Kubernetes, the scheduler binds pods to a node under pressure until a write has tainted that node. */

@@ -18,8 +18,7 @@ export class SnapshotsMatch implements Checker {
   observe(observation: Observation): Violation | undefined {
     if (observation.type === 'revision-applied') {
       for (const { type, kv } of observation.events) {
-        const versions = this.#keys.get(kv.key) ?? [];
-        this.#keys.set(kv.key, versions);
+        const versions = this.#keys.getOrInsert(kv.key, []);
         // Store the shared bytes without decoding them, because few of a large cluster's writes end up in a
         // snapshot.
         versions.push({ revision: kv.modRevision, kv: type === 'delete' ? undefined : kv });

@@ -129,11 +129,7 @@ class SeenStates {
 
   /** Adds a pair. Returns false if it was already present. */
   add({ low, middle, high }: CallSet, stateKey: string): boolean {
-    let state = this.#states.get(stateKey);
-    if (state === undefined) {
-      state = this.#states.size;
-      this.#states.set(stateKey, state);
-    }
+    const state = this.#states.getOrInsert(stateKey, this.#states.size);
     // 53 bits select the bucket. The remaining bits and the state are compared within it.
     const bucket = (low >>> 0) * 2 ** 21 + (middle >>> 11);
     const entries = this.#seen.get(bucket);

@@ -24,11 +24,7 @@ export class HistoryRecorder implements Checker {
     const index = this.events.length;
     if (observation.type === 'client-call') {
       const { client, operation, node } = observation;
-      let process = this.#processes.get(client);
-      if (process === undefined) {
-        process = this.#processes.size;
-        this.#processes.set(client, process);
-      }
+      const process = this.#processes.getOrInsert(client, this.#processes.size);
       const at = node === undefined ? {} : { node };
       this.#outstanding.set(client, { process, operation, ...at });
       this.events.push({ index, timeNanos, process, type: 'invoke', operation, ...at });

@@ -28,8 +28,7 @@ export class MetricDistributions {
   add({ metrics, cutShort = [] }: Measured): void {
     for (const name of cutShort) this.#cutShort.set(name, (this.#cutShort.get(name) ?? 0) + 1);
     for (const [name, exact] of Object.entries(metrics)) {
-      const counts = this.#counts.get(name) ?? new Map<number, number>();
-      this.#counts.set(name, counts);
+      const counts = this.#counts.getOrInsertComputed(name, () => new Map<number, number>());
       if (cutShort.includes(name)) continue;
       const value = exact === 0 ? 0 : Number(exact.toPrecision(significantDigits));
       counts.set(value, (counts.get(value) ?? 0) + 1);

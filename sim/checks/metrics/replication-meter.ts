@@ -76,12 +76,10 @@ export class ReplicationMeter implements Checker {
   }
 
   #count(message: Message): undefined {
-    let totals = this.#totals.get(message.type);
-    if (totals === undefined) {
+    const totals = this.#totals.getOrInsertComputed(message.type, () => {
       const header = 'entries' in message ? { ...message, entries: [] } : message;
-      totals = { messages: 0, entryBytes: 0, headerBytes: estimateBytes(header) };
-      this.#totals.set(message.type, totals);
-    }
+      return { messages: 0, entryBytes: 0, headerBytes: estimateBytes(header) };
+    });
     totals.messages++;
     if (message.type !== 'MsgApp' && message.type !== 'MsgProp') return;
     for (const { data } of message.entries) totals.entryBytes += entryHeaderBytes + data.length;

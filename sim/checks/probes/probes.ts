@@ -15,8 +15,7 @@ export class Probes implements Checker {
   constructor() {
     for (const probe of probes) {
       const detector = { name: probe.name, see: probe.begin() };
-      for (const type of probe.factTypes)
-        this.#detectors.set(type, [...(this.#detectors.get(type) ?? []), detector]);
+      for (const type of probe.factTypes) this.#detectors.getOrInsert(type, []).push(detector);
     }
   }
 

@@ -93,7 +93,5 @@ function* aggregationDiscrepancies({ state }: Snapshot): Iterable<Discrepancy> {
 const ruleTexts = new WeakMap<object, string>();
 
 function textOfRule(rule: object): string {
-  const text = ruleTexts.get(rule) ?? sortedJson(rule);
-  ruleTexts.set(rule, text);
-  return text;
+  return ruleTexts.getOrInsertComputed(rule, () => sortedJson(rule));
 }

@@ -44,9 +44,7 @@ export class Cloud {
 
   /** Returns the content of each image that a node has. They survive its restarts, but not its replacement. */
   imagesOf(node: string): Map<string, string> {
-    const images = this.#images.get(node) ?? new Map<string, string>();
-    this.#images.set(node, images);
-    return images;
+    return this.#images.getOrInsertComputed(node, () => new Map<string, string>());
   }
 
   /** Returns the image whose content a pull of this name gets now. A digest always names the same content. */

@@ -16,8 +16,7 @@ export class GuestReconciles {
   readonly #requests = new Map<string, { readonly fromMillis: number; readonly untilMillis: number }[]>();
 
   ended(client: string, fromMillis: number, nowMillis: number, mayBeRetried: boolean): void {
-    const requests = this.#requests.get(client) ?? [];
-    this.#requests.set(client, requests);
+    const requests = this.#requests.getOrInsert(client, []);
     requests.push({ fromMillis, untilMillis: nowMillis + (mayBeRetried ? retryMillis : 0) });
     if (requests.length > requestsMax) requests.shift();
   }

@@ -76,18 +76,18 @@ export class ClusterCapacities {
       const requested = volume.spec.csi && spec.resources?.requests?.['storage'];
       return Math.max(amountOf(volume.spec.capacity?.['storage'] ?? 0), amountOf(requested ?? 0));
     };
-    const holding =
-      this.#volumes.get(volume.metadata.uid) ??
-      new Holding(
-        new Capacity({
-          subject: objectLabel(claim),
-          resource: 'volume',
-          unit: 'bytes',
-          sizeOf,
-          ...fullBottleneck(name),
-        }),
-      );
-    this.#volumes.set(volume.metadata.uid, holding);
-    return holding;
+    return this.#volumes.getOrInsertComputed(
+      volume.metadata.uid,
+      () =>
+        new Holding(
+          new Capacity({
+            subject: objectLabel(claim),
+            resource: 'volume',
+            unit: 'bytes',
+            sizeOf,
+            ...fullBottleneck(name),
+          }),
+        ),
+    );
   }
 }

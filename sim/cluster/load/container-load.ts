@@ -229,9 +229,8 @@ export class ContainerLoad {
   /** `symptom` is what the container did with a request, as a predicate. */
   failure(symptom: string, reason?: Bottleneck): RequestFailure {
     const key = reason?.clause ?? symptom;
-    const failure =
-      this.#failures.get(key) ?? overloaded(this.place.workload, symptom, reason ?? this.bottleneck());
-    this.#failures.set(key, failure);
-    return failure;
+    return this.#failures.getOrInsertComputed(key, () =>
+      overloaded(this.place.workload, symptom, reason ?? this.bottleneck()),
+    );
   }
 }

@@ -254,8 +254,7 @@ export class DependencyCalls {
       this.#leadsTo(service, caller.pod, (one) => !isLazy(one));
     if (diagnosis === undefined && service !== undefined && !isMutual) return false;
     const key = `${objectLabel(workload)} ${callKey(call, caller.pod)}`;
-    const sinceMillis = this.#hopelessMillis.get(call) ?? world.now;
-    this.#hopelessMillis.set(call, sinceMillis);
+    const sinceMillis = this.#hopelessMillis.getOrInsertComputed(call, () => world.now);
     if (world.now - sinceMillis >= hopelessMillisMax && !this.#abandoned.has(key))
       this.#abandoned.set(
         key,

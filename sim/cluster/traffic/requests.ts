@@ -271,8 +271,7 @@ export class Requests {
       else respond({ ...failure, status: 503 });
     };
     if (call.peers !== undefined) return next(undefined);
-    if (!this.#policies.has(call)) this.#policies.set(call, policyOf(call, NaN));
-    const stated = this.#policies.get(call)!;
+    const stated = this.#policies.getOrInsertComputed(call, () => policyOf(call, NaN));
     // Without a timeout of its own, a call has that of the request that caused it.
     const policy =
       call.timeout === undefined ? { ...stated, timeoutMillis: attempt.policy.timeoutMillis } : stated;

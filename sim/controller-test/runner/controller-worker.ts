@@ -17,9 +17,9 @@ const scenarios = new Map<number, Scenario>();
 async function run({ request, wantsLog }: WorkerRequest): Promise<WorkerResult> {
   const log: string[] = [];
   try {
-    const scenario =
-      scenarios.get(request.nodes) ?? loadTestScenario(workerData as ControllerTest, request.nodes);
-    scenarios.set(request.nodes, scenario);
+    const scenario = scenarios.getOrInsertComputed(request.nodes, () =>
+      loadTestScenario(workerData as ControllerTest, request.nodes),
+    );
     const record = await simulateRequest(scenario, request, wantsLog ? (line) => log.push(line) : undefined);
     const programFiles = (await loadGuests(scenario.guests)).flatMap(({ program }) => program.paths());
     return { record, log, programFiles, heapBytes: process.memoryUsage().heapTotal };

@@ -24,12 +24,10 @@ export class RandomStreams {
    * Returns the stream for `name`, which is the subsystem followed by the host: `network/server-1->server-2`.
    */
   stream(name: string): RandomStream {
-    let stream = this.#streams.get(name);
-    if (stream === undefined) {
-      stream = new RandomStream(`${this.#seed}/${name}`, this.#onSample);
-      this.#streams.set(name, stream);
-    }
-    return stream;
+    return this.#streams.getOrInsertComputed(
+      name,
+      () => new RandomStream(`${this.#seed}/${name}`, this.#onSample),
+    );
   }
 
   /** Reseeds every stream, so that the run continues differently from its current state. */

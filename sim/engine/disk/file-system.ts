@@ -221,9 +221,7 @@ export class FileSystem {
     const undone = new Map<DirectoryInode, Map<string, Inode | undefined>>();
     for (const { changes } of [...this.#pending].toReversed()) {
       for (const { directory, name, before } of changes.toReversed()) {
-        let names = undone.get(directory);
-        if (names === undefined) undone.set(directory, (names = new Map()));
-        names.set(name, before);
+        undone.getOrInsertComputed(directory, () => new Map()).set(name, before);
       }
     }
     copyDirectory(this.#root, copy.#root, undone);
@@ -273,9 +271,7 @@ export class FileSystem {
     }));
     const pending = { changes: undo };
     for (const { directory, name, inode } of changes) {
-      const unsynced = this.#unsynced.get(directory) ?? [];
-      this.#unsynced.set(directory, unsynced);
-      unsynced.push(pending);
+      this.#unsynced.getOrInsert(directory, []).push(pending);
       if (inode === undefined) directory.entries.delete(name);
       else directory.entries.set(name, inode);
       for (const watcher of this.watchers) if (watcher.directory === directory) watcher.changed();
@@ -344,7 +340,7 @@ function selectLostSubset(pending: readonly PendingNames[], isKept: () => boolea
     const precedesKept = changes.some(({ directory, name }) => keptNames.get(directory)?.has(name));
     if (!precedesKept && !isKept()) return true;
     for (const { directory, name } of changes)
-      keptNames.set(directory, (keptNames.get(directory) ?? new Set<string>()).add(name));
+      keptNames.getOrInsertComputed(directory, () => new Set<string>()).add(name);
     return false;
   });
 }

@@ -52,8 +52,7 @@ export class FileInode {
 
   #listPadded({ from, to }: { readonly from: number; readonly to: number }): void {
     this.#padded = undefined;
-    for (let sector = from; sector < to; sector++)
-      if (!this.#listed.has(sector)) this.#listed.set(sector, zeroSector);
+    for (let sector = from; sector < to; sector++) this.#listed.getOrInsert(sector, zeroSector);
   }
 
   get sizeBytes(): number {
@@ -163,7 +162,7 @@ export class FileInode {
   /** Simulates a failed sync: the kernel marks the dirty pages clean without writing them. */
   dropDirty(): void {
     for (const [sector, old] of this.#dirty) {
-      if (!this.#dropped.has(sector)) this.#dropped.set(sector, old);
+      this.#dropped.getOrInsert(sector, old);
     }
     this.#listed = new Map();
   }

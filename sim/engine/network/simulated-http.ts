@@ -135,8 +135,7 @@ export class SimulatedHttp implements Http {
   }
 
   #serveInProcess(listener: Listener, handle: HttpHandler): Listener {
-    const listeners = inProcess.get(this.#incarnation) ?? new InProcessListeners();
-    inProcess.set(this.#incarnation, listeners);
+    const listeners = inProcess.getOrInsertComputed(this.#incarnation, () => new InProcessListeners());
     // A call takes time, so that a loop of calls cannot stop the virtual clock.
     const setTimer = (millis: number, fire: () => void) =>
       this.#incarnation.after(millis || this.#fabric.options.loopbackMillis, 'in-process request', fire);

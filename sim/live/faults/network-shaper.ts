@@ -85,9 +85,7 @@ export class NetworkShaper {
   #lineOf({ lines }: Site, { key, device, shape }: Stage, disciplines: Disciplines): Line | undefined {
     const kind = lineKindOf(shape, disciplines);
     if (kind === undefined) return undefined;
-    const line = lines.get(`${kind} ${key}`) ?? { kind, device, id: ++this.#lineCount };
-    lines.set(`${kind} ${key}`, line);
-    return line;
+    return lines.getOrInsertComputed(`${kind} ${key}`, () => ({ kind, device, id: ++this.#lineCount }));
   }
 }
 

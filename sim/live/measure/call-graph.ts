@@ -55,10 +55,13 @@ export class CallGraph {
       else {
         const edge = { caller: caller.id, service, port: named && dialedPort };
         const key = `${edge.caller} ${service.metadata.namespace}/${service.metadata.name} ${edge.port}`;
-        const known = this.#edges.get(key) ?? { ...edge, callees: new Set(), podPorts: new Set() };
+        const known = this.#edges.getOrInsertComputed(key, () => ({
+          ...edge,
+          callees: new Set(),
+          podPorts: new Set(),
+        }));
         known.callees.add(callee.id);
         known.podPorts.add(port);
-        this.#edges.set(key, known);
       }
     }
   }
@@ -73,6 +76,6 @@ export class CallGraph {
   }
 
   #addOther(id: string, text: string): void {
-    this.others.set(id, (this.others.get(id) ?? new Set<string>()).add(text));
+    this.others.getOrInsertComputed(id, () => new Set<string>()).add(text);
   }
 }

@@ -89,8 +89,12 @@ export class PodLogs {
     if (this.#sources.has(key)) return;
     const [namespace = '', pod = '', uid = ''] = parts[1].split('_');
     const identity = { namespace, pod, uid, container: parts[2], run: Number.parseInt(parts[3], 10) };
-    const copy = this.#copies.get(path) ?? { ...identity, chunks: [], bytes: 0, isTruncated: false };
-    this.#copies.set(path, copy);
+    const copy = this.#copies.getOrInsertComputed(path, () => ({
+      ...identity,
+      chunks: [],
+      bytes: 0,
+      isTruncated: false,
+    }));
     const link = node.pathOf(`${linksDirectory}/${this.#links++}`);
     unlessGone(() => mkdirSync(node.pathOf(linksDirectory)));
     // A full disk has no space for a link.

@@ -30,8 +30,7 @@ export class Disruptions {
   statusOf(budget: PodDisruptionBudget, pods: readonly Pod[]): DisruptionStatus {
     const { status: _outdated, ...fresh } = budget;
     if (!needsScale(budget)) return disruptionStatus(fresh, pods, pods.length, 0);
-    const scale = this.#scales.get(budget) ?? this.#findScale(budget);
-    this.#scales.set(budget, scale);
+    const scale = this.#scales.getOrInsertComputed(budget, () => this.#findScale(budget));
     return typeof scale === 'string'
       ? failedStatus(budget, scale, 0)
       : disruptionStatus(fresh, pods, scale, 0);

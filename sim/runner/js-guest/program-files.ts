@@ -100,12 +100,9 @@ export class ProgramFiles {
     if (isBuiltin(specifier) || replacedPackages.has(specifier))
       return `node:${specifier.replace(/^node:/, '')}`;
     const key = `${kind}\0${dirname(parent)}\0${specifier}`;
-    let path = this.#resolved.get(key);
-    if (path === undefined) {
-      path = callAs(undefined, () => resolveFile(specifier, parent, kind, this.#project));
-      this.#resolved.set(key, path);
-    }
-    return path;
+    return this.#resolved.getOrInsertComputed(key, () =>
+      callAs(undefined, () => resolveFile(specifier, parent, kind, this.#project)),
+    );
   }
 
   #isModule(path: string): boolean | undefined {

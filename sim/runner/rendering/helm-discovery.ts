@@ -67,7 +67,7 @@ function documentsOf(kinds: readonly ServedKind[], gitVersion: string): Readonly
       .filter(({ apiVersion }) => apiVersion === groupVersion)
       .map(({ kind }) => ({ name: `${kind.toLowerCase()}s`, kind, namespaced: true }));
     documents.set(`/${group === '' ? 'api' : 'apis'}/${groupVersion}`, { groupVersion, resources });
-    if (group !== '') groups.set(group, [...(groups.get(group) ?? []), { groupVersion, version }]);
+    if (group !== '') groups.getOrInsert(group, []).push({ groupVersion, version });
   }
   return documents.set('/apis', { groups: [...groups].map(([name, versions]) => ({ name, versions })) });
 }

@@ -119,8 +119,7 @@ function podsByOwner(state: ClusterState): ReadonlyMap<string, readonly Pod[]> {
   const groups = new Map<string, Pod[]>();
   for (const pod of placedPods(state)) {
     const { uid } = controllerOf(pod) ?? pod.metadata;
-    if (!groups.has(uid)) groups.set(uid, []);
-    groups.get(uid)!.push(pod);
+    groups.getOrInsert(uid, []).push(pod);
   }
   return groups;
 }

@@ -56,8 +56,7 @@ export class HealthLog {
     const host = this.#cluster.servers.find((one) => one.name === name);
     if (host === undefined) return;
     const lease = String(fields['lease']);
-    const leaders = this.#leaders.get(lease) ?? new Map<Host, number>();
-    this.#leaders.set(lease, leaders);
+    const leaders = this.#leaders.getOrInsertComputed(lease, () => new Map<Host, number>());
     if (message === 'became the leader') leaders.set(host, host.epoch);
     else leaders.delete(host);
   }

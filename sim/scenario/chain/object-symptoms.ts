@@ -167,8 +167,7 @@ export function pileUps(state: ClusterState): readonly (readonly [Symptom, numbe
   const byWorkload = new Map<ApiObject, Pod[]>();
   for (const pod of state.list(pods).filter(({ status }) => status?.phase !== 'Succeeded')) {
     const workload = workloadOf(pod, state);
-    if (!byWorkload.has(workload)) byWorkload.set(workload, []);
-    byWorkload.get(workload)!.push(pod);
+    byWorkload.getOrInsert(workload, []).push(pod);
   }
   return [...byWorkload].flatMap(([workload, owned]) => {
     const { spec, status } = mapOf(state.byUid(controllerOf(owned[0]!)?.uid ?? ''));

@@ -30,8 +30,7 @@ export function ticksOf(events: readonly ObjectEvent[]): ReadonlyMap<string, rea
   const all = new Map<string, ObjectEvent[][]>();
   for (const event of events) {
     if (event.series === undefined || !event.isByController) continue;
-    const ticks = all.get(event.series) ?? [];
-    all.set(event.series, ticks);
+    const ticks = all.getOrInsert(event.series, []);
     const last = ticks.at(-1);
     if (last !== undefined && event.atMillis - last.at(-1)!.atMillis < tickMillis) last.push(event);
     else ticks.push([event]);

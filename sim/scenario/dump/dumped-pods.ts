@@ -55,8 +55,7 @@ export function readPlaces(
     const key = hasController
       ? placeKeyOf({ ...pod, spec: { ...pod.spec, nodeName: node } }, dump)
       : applicationName(pod);
-    const taken = places.get(key) ?? [];
-    places.set(key, taken);
+    const taken = places.getOrInsert(key, []);
     if (taken.length >= (spec?.replicas ?? Infinity)) {
       notice(pod, 'is left out, because its workload has more pods than replicas');
       continue;

@@ -17,7 +17,7 @@ export function unwrapHosts(hosts: readonly user.Host[]): readonly Host[] {
 }
 
 export function publicHost(host: Host, restarted: (host: Host) => unknown): user.Host {
-  const wrapped: user.Host = publicHosts.get(host) ?? {
+  const wrapped = publicHosts.getOrInsertComputed(host, () => ({
     name: host.name,
     get isUp() {
       return host.isUp;
@@ -29,8 +29,7 @@ export function publicHost(host: Host, restarted: (host: Host) => unknown): user
       host.restart();
       restarted(host);
     },
-  };
-  publicHosts.set(host, wrapped);
+  }));
   engineHosts.set(wrapped, host);
   return wrapped;
 }

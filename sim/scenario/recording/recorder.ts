@@ -215,8 +215,7 @@ export class Recorder implements Checker, PacketListener {
 
   sent(from: string, to: string, item: unknown): number {
     const { kind, detail } = messageText(item);
-    const known = this.#kinds.get(kind) ?? this.#kinds.size;
-    this.#kinds.set(kind, known);
+    const known = this.#kinds.getOrInsert(kind, this.#kinds.size);
     const at = this.#world.now;
     const message = { at, from: this.#index(from), to: this.#index(to), kind: known, arrived: -1 };
     const kept = this.#record(this.#messages, detail === '' ? message : { ...message, detail }, 'messages');

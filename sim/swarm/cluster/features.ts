@@ -11,9 +11,9 @@ export class Features {
 
   /** Reports whether this seed has the feature, which the given share of all seeds has. */
   has(name: string, share: number): boolean {
-    const enabled = this.#decided.get(name) ?? this.#streams.stream(`swarm/feature/${name}`).chance(share);
-    this.#decided.set(name, enabled);
-    return enabled;
+    return this.#decided.getOrInsertComputed(name, () =>
+      this.#streams.stream(`swarm/feature/${name}`).chance(share),
+    );
   }
 }
 

@@ -95,8 +95,7 @@ export function parseComponentScenario(content: string, file: string): Component
   const scenario: object = mapOf(document.value.value);
   if (!isComponentScenario(scenario)) return undefined;
   const component = components.find(({ name }) => name === scenario.component);
-  const validate = validators.get(component) ?? compileSchema(schemaOf(component));
-  validators.set(component, validate);
+  const validate = validators.getOrInsertComputed(component, () => compileSchema(schemaOf(component)));
   const errors = validate(scenario) ? lateSteps(scenario) : schemaErrors(validate.errors ?? []);
   if (errors.length === 0) return scenario;
   const lines = errors.map(

@@ -19,9 +19,7 @@ export class Seen {
 
   add({ resource }: ResourceRef<ApiObject>, sighting: Sighting): void {
     const key = `${resource}/${keyOf(sighting.object)}`;
-    const known = this.#sightings.get(key);
-    if (known === undefined) this.#sightings.set(key, [sighting]);
-    else known.push(sighting);
+    this.#sightings.getOrInsert(key, []).push(sighting);
   }
 
   /** Returns the content of the newest informer of a resource. */

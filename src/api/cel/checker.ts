@@ -260,9 +260,7 @@ class Checker {
     const replace = (type: Type): Type => {
       switch (type.kind) {
         case 'parameter': {
-          const known = fresh.get(type.name) ?? this.#substitution.newParameter();
-          fresh.set(type.name, known);
-          return known;
+          return fresh.getOrInsertComputed(type.name, () => this.#substitution.newParameter());
         }
         case 'list':
           return listOf(replace(type.element));

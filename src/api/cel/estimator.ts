@@ -269,9 +269,7 @@ class Estimator {
   }
 
   #push(name: string, local: Local): void {
-    const scopes = this.#locals.get(name);
-    if (scopes === undefined) this.#locals.set(name, [local]);
-    else scopes.push(local);
+    this.#locals.getOrInsert(name, []).push(local);
   }
 
   #pop(name: string): void {

@@ -133,8 +133,7 @@ class UnorderedList extends List {
     );
     spend(indexEffort);
     spendOn(text);
-    if (!index.has(text)) index.set(text, []);
-    return index.get(text)!;
+    return index.getOrInsert(text, []);
   }
 
   #isSame(a: Value, b: Value): boolean {

@@ -27,8 +27,7 @@ const anyKey = '*';
  * has none. A field that `old` uses is kept, because a server with the feature enabled wrote it.
  */
 export function withoutDisabledFields(object: JsonMap, struct: Struct, old?: JsonMap): JsonMap {
-  let paths = pathsByKind.get(struct);
-  if (paths === undefined) pathsByKind.set(struct, (paths = pathsIn(struct, [])));
+  const paths = pathsByKind.getOrInsertComputed(struct, () => pathsIn(struct, []));
   let result = object;
   for (const path of paths) {
     if (has(result, path, 0) && !has(old, path, 0)) result = without(result, path) as JsonMap;

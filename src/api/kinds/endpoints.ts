@@ -105,13 +105,13 @@ export function canonicalSubsets(given: readonly unknown[]): readonly JsonMap[] 
     let ready = readiness.get(listKey);
     if (ready === undefined) {
       for (const port of ports.length === 0 ? [''] : ports.map((one) => JSON.stringify(one)))
-        listsOfPort.set(port, (listsOfPort.get(port) ?? new Set<number>()).add(readiness.size));
+        listsOfPort.getOrInsertComputed(port, () => new Set<number>()).add(readiness.size);
       readiness.set(listKey, (ready = new Map<string, boolean>()));
     }
     for (const list of ['addresses', 'notReadyAddresses']) {
       for (const address of listOf(subset[list]).map(mapOf)) {
         const key = `${textOf(address['ip'])} ${textOf(mapOf(address['targetRef'])['uid'])}`;
-        if (!addresses.has(key)) addresses.set(key, address);
+        addresses.getOrInsert(key, address);
         ready.set(key, (ready.get(key) ?? true) && list === 'addresses');
       }
     }

@@ -101,8 +101,7 @@ export class FieldSet {
     for (const set of sets) {
       for (const step of set.members) result.add(step);
       for (const [step, child] of set.children) {
-        if (!below.has(step)) below.set(step, []);
-        below.get(step)!.push(child);
+        below.getOrInsert(step, []).push(child);
       }
     }
     for (const [step, children] of below) result.addBelow(step, FieldSet.unionOf(children));

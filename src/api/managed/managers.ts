@@ -134,8 +134,7 @@ function* prune(merged: Versioned, managers: Managers, last: Owned, inVersion: I
   const { struct } = before;
   const ownedIn = new Map<string, FieldSet[]>([[last.apiVersion, []]]);
   for (const { apiVersion, fields } of managers.values()) {
-    if (!ownedIn.has(apiVersion)) ownedIn.set(apiVersion, []);
-    ownedIn.get(apiVersion)!.push(fields);
+    ownedIn.getOrInsert(apiVersion, []).push(fields);
   }
   const lastFields = yield* endSlice(withNamedFields(last.fields, struct));
   let pruned: Versioned = {

@@ -166,13 +166,10 @@ const empty = new WeakMap<Struct, JsonMap>();
  * Returns the zero value of a type in canonical form, which includes the fields that are always serialized.
  */
 export function emptyObject(struct: Struct): JsonMap {
-  let object = empty.get(struct);
-  if (object === undefined) {
+  return empty.getOrInsertComputed(struct, () => {
     const result = canonicalize({}, struct);
-    object = mapOf(
+    return mapOf(
       must(result.ok ? result.value.value : undefined, 'an empty object must be valid for every type'),
     );
-    empty.set(struct, object);
-  }
-  return object;
+  });
 }

@@ -197,8 +197,7 @@ function mergeList(
   const struct = shape.element?.kind === 'struct' ? shape.element.struct : undefined;
   for (const item of kept) {
     const identity = identityOf(item, mergeKey);
-    const index = indexes.get(identity) ?? result.length;
-    indexes.set(identity, index);
+    const index = indexes.getOrInsertComputed(identity, () => result.length);
     result[index] = isKeyed(item) ? mergeMap(mapOf(result[index]), item, struct) : item;
   }
   if (order === undefined) return applyElementOrder(result, kept, original, mergeKey);

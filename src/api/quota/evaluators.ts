@@ -44,11 +44,7 @@ export function evaluatorOf(of: CountedResource): Evaluator {
     if (of.resource === 'persistentvolumeclaims') return claimEvaluator;
   }
   if (of.group === 'resource.k8s.io' && of.resource === 'resourceclaims') return deviceEvaluator;
-  const known = counting.get(of);
-  if (known !== undefined) return known;
-  const evaluator = countingEvaluator(of);
-  counting.set(of, evaluator);
-  return evaluator;
+  return counting.getOrInsertComputed(of, () => countingEvaluator(of));
 }
 
 function countingEvaluator({ group, resource }: CountedResource): Evaluator {

@@ -30,7 +30,7 @@ const readHost: LineReader = ([address = '', ...names], { hosts, parents }) => {
   const domains = names.map((name) => name.replace(/^\*\./, ''));
   if (parseIp(address) === undefined || names.length === 0 || !domains.every(isName))
     return 'expected an IP address and its names, such as "192.0.2.7 nas.example.com"';
-  for (const name of names) hosts.set(name, (hosts.get(name) ?? new Set<string>()).add(address));
+  for (const name of names) hosts.getOrInsertComputed(name, () => new Set<string>()).add(address);
   for (const parent of names.flatMap((name) => domainsOf(name).slice(1))) parents.add(parent);
   return undefined;
 };

@@ -27,9 +27,7 @@ export function groupByService(
   for (const slice of slices) {
     const [key] = byService(slice);
     if (key === undefined) continue;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [slice]);
-    else group.push(slice);
+    groups.getOrInsert(key, []).push(slice);
   }
   return groups;
 }

@@ -128,7 +128,7 @@ export function podSecurity({
       const violations = isExemptPod(checkedPod) ? [] : violationsOf(enforce, checkedPod);
       if (violations.length === 0) continue;
       const reasons = violations.map(({ reason }) => reason).join(', ');
-      names.set(reasons, [...(names.get(reasons) ?? []), pod.metadata.name]);
+      names.getOrInsert(reasons, []).push(pod.metadata.name);
     }
     const warnings: string[] = [];
     if (checked.length < all.length) {

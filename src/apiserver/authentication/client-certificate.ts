@@ -12,9 +12,7 @@ const users = new WeakMap<Identity, User>();
 export const clientCertificate: Authenticator = {
   authenticate({ identity }) {
     if (identity === undefined || identity.signedBy?.includes('ca') === false) return undefined;
-    let user = users.get(identity);
-    if (user === undefined) users.set(identity, (user = withAuthenticated(userIn(identity))));
-    return user;
+    return users.getOrInsertComputed(identity, () => withAuthenticated(userIn(identity)));
   },
 };
 

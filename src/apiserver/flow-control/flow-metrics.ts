@@ -39,11 +39,10 @@ export class FlowMetrics {
   }
 
   dispatched(schema: FlowSchema, waitMillis: number): void {
-    let series = this.#bySchema.get(schema);
-    if (series === undefined) {
-      series = [this.#dispatched.of(...labelsOf(schema)), this.#waits.of('true', ...labelsOf(schema))];
-      this.#bySchema.set(schema, series);
-    }
+    const series = this.#bySchema.getOrInsertComputed(schema, () => [
+      this.#dispatched.of(...labelsOf(schema)),
+      this.#waits.of('true', ...labelsOf(schema)),
+    ]);
     series[0].add();
     series[1].observe(waitMillis / 1000);
   }

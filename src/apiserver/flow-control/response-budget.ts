@@ -60,8 +60,7 @@ export class ResponseBudget {
   /** Opens the account of a response. The caller must close it. */
   open(user: User, transfer: ResponseTransfer, discard: () => void): ResponseAccount {
     const { pool, name } = this.#placeOf(user);
-    const owner = pool.owners.get(name) ?? new AccountGroup();
-    pool.owners.set(name, owner);
+    const owner = pool.owners.getOrInsertComputed(name, () => new AccountGroup());
     return new ResponseAccount(this.#clock, owner, pool.all, {
       grew: () => this.#enforceSoon(pool, owner),
       evicted: () => {

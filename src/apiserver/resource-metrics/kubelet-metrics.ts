@@ -36,14 +36,14 @@ export function readKubeletMetrics(text: string, nowMillis: number): NodePoints 
   const byLabels = new Map<string, PartialPoint>();
   const containerOf = (labels: string): PartialPoint => {
     const pod = `${labelIn(labels, 'namespace')}/${labelIn(labels, 'pod')}`;
-    const containers = entryOf(pods, pod, () => new Map<string, PartialPoint>());
-    return entryOf(containers, labelIn(labels, 'container'), () => ({}));
+    const containers = pods.getOrInsertComputed(pod, () => new Map<string, PartialPoint>());
+    return containers.getOrInsertComputed(labelIn(labels, 'container'), () => ({}));
   };
   for (const [, owner, family, labels = '', value, time] of text.matchAll(samples)) {
     const amount = Number(value);
     // The text format allows NaN and infinities, but a quantity does not.
     if (!(Math.abs(amount) < 2 ** 64)) continue;
-    const point = owner === 'node' ? node : entryOf(byLabels, labels, () => containerOf(labels));
+    const point = owner === 'node' ? node : byLabels.getOrInsertComputed(labels, () => containerOf(labels));
     if (family === 'memory_working_set_bytes') point.memoryBytes = amount;
     else if (family === 'start_time_seconds') point.startedAtMillis = amount * 1000;
     else {
@@ -74,12 +74,4 @@ function labelIn(labels: string, name: 'container' | 'namespace' | 'pod'): strin
 
 function isComplete(point: PartialPoint): point is Point {
   return point.cpuSeconds !== undefined && point.memoryBytes !== undefined;
-}
-
-function entryOf<Value>(map: Map<string, Value>, key: string, create: () => Value): Value {
-  const known = map.get(key);
-  if (known !== undefined) return known;
-  const created = create();
-  map.set(key, created);
-  return created;
 }

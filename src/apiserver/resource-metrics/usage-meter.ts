@@ -95,10 +95,9 @@ export class UsageMeter {
   #scrapeAll(nodes: readonly Node[]): Promise<void> {
     return inParallel(nodes, concurrentScrapesMax.value, (node) => {
       const { name } = node.metadata;
-      const scrape =
-        this.#inFlight.get(name) ?? this.#scrape(node).finally(() => this.#inFlight.delete(name));
-      this.#inFlight.set(name, scrape);
-      return scrape;
+      return this.#inFlight.getOrInsertComputed(name, () =>
+        this.#scrape(node).finally(() => this.#inFlight.delete(name)),
+      );
     });
   }
 

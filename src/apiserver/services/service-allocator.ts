@@ -176,7 +176,7 @@ export class ServiceAllocator implements RegistryHooks {
         throw this.#invalid(service, { type: 'Invalid', field, value: requested, detail: problem });
       }
       take(requested);
-      if (!shared.has(port)) shared.set(port, requested);
+      shared.getOrInsert(port, requested);
     }
     spec['ports'] = ports.map((port) => {
       if (Number(port['nodePort'] ?? 0) !== 0 || !needsPorts) return port;

@@ -44,13 +44,12 @@ export class ControllerReserve {
   /** Reports whether `created` fits, and counts it if so. `cached` has all dependents in its namespace. */
   take(created: Dependent, cached: readonly Dependent[]): boolean {
     const { namespace = '' } = created.object.metadata;
-    const account: Account = this.#accounts.get(namespace) ?? {
+    const account = this.#accounts.getOrInsertComputed(namespace, () => ({
       baseShare: totalOf(cached),
       ownerBaseShares: new Map(),
       takenShare: 0,
       pending: [],
-    };
-    this.#accounts.set(namespace, account);
+    }));
     const nowMillis = this.#clock.monotonicMillis();
     const uids = new Set(cached.map(({ object }) => object.metadata.uid));
     account.pending = account.pending.filter(
@@ -59,8 +58,7 @@ export class ControllerReserve {
     const existing = [...cached, ...account.pending];
     const owner = ownerOf(created);
     const ownerShare = totalOf(existing.filter((dependent) => ownerOf(dependent) === owner));
-    const ownerBaseShare = account.ownerBaseShares.get(owner) ?? ownerShare;
-    account.ownerBaseShares.set(owner, ownerBaseShare);
+    const ownerBaseShare = account.ownerBaseShares.getOrInsert(owner, ownerShare);
     const ownerGrowth = ownerShare - ownerBaseShare + created.share;
     const growthBefore = totalOf(existing) - account.baseShare;
     account.takenShare = Math.max(0, Math.min(account.takenShare, growthBefore));

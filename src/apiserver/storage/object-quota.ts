@@ -242,14 +242,13 @@ export class ObjectQuota {
       const parts = new Map<string, typeof largest>();
       for (const { key, byteLength } of cache.objectsIn()) {
         const namespace = resource.namespaced ? key.split('/').at(-2)! : '';
-        const part = parts.get(namespace) ?? {
+        const part = parts.getOrInsertComputed(namespace, () => ({
           resource: nameOf(resource),
           namespace,
           count: 0,
           bytes: 0,
           memoryBytes: 0,
-        };
-        parts.set(namespace, part);
+        }));
         part.count++;
         part.bytes += byteLength;
         part.memoryBytes += usageOf(resource, byteLength).memoryBytes;

@@ -37,10 +37,11 @@ export class CacheListeners {
       return () => void this.#all.delete(listener);
     }
     const { field, value, read } = pin;
-    const pinned = this.#pinned.get(field) ?? { read, byValue: new Map<string, Set<CacheListener>>() };
-    this.#pinned.set(field, pinned);
-    const same = pinned.byValue.get(value) ?? new Set<CacheListener>();
-    pinned.byValue.set(value, same);
+    const pinned = this.#pinned.getOrInsertComputed(field, () => ({
+      read,
+      byValue: new Map<string, Set<CacheListener>>(),
+    }));
+    const same = pinned.byValue.getOrInsertComputed(value, () => new Set<CacheListener>());
     same.add(listener);
     return () => {
       same.delete(listener);

@@ -123,14 +123,15 @@ export class AgentRevocations {
       hasTimedOut = true;
       cancel.abort();
     });
-    const failures =
-      this.#failures.get(name) ??
-      new PollFailures(
-        { ...this.#platform, logger: logger.with({ server: name }) },
-        'revocations',
-        'failed to poll for revocations, retrying',
-      );
-    this.#failures.set(name, failures);
+    const failures = this.#failures.getOrInsertComputed(
+      name,
+      () =>
+        new PollFailures(
+          { ...this.#platform, logger: logger.with({ server: name }) },
+          'revocations',
+          'failed to poll for revocations, retrying',
+        ),
+    );
     this.#exchanges.set(name, cancel);
     void this.#exchange(server, cancel.signal)
       .then(

@@ -155,8 +155,6 @@ export class NodeRecords implements HeartbeatReceiver {
   }
 
   #recordOf(node: string): NodeRecord {
-    let record = this.#records.get(node);
-    if (record === undefined) this.#records.set(node, (record = new NodeRecord()));
-    return record;
+    return this.#records.getOrInsertComputed(node, () => new NodeRecord());
   }
 }

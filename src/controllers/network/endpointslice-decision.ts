@@ -51,9 +51,9 @@ export function reconcileSlices(
       if (avoided.has(pod)) suspectAddresses.add(endpoint.addresses[0]!);
       const ports = portsOf(service, pod);
       const key = groupKey({ addressType, ports });
-      const group = groups.get(key) ?? { addressType, ports, endpoints: new Map<string, Endpoint>() };
-      groups.set(key, group);
-      group.endpoints.set(pod.metadata.uid, endpoint);
+      groups
+        .getOrInsertComputed(key, () => ({ addressType, ports, endpoints: new Map<string, Endpoint>() }))
+        .endpoints.set(pod.metadata.uid, endpoint);
     }
     if (!hasAutoTopology(service)) continue;
     const ofFamily = [...groups.values()].filter((group) => group.addressType === addressType);

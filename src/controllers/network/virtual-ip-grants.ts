@@ -35,9 +35,9 @@ export function grantVirtualIps(
 ): ReadonlyMap<Service, Grant> {
   const { pool, apiIp, hostIps, foreignIps, occupiedIps, isOnNodes } = inputs;
   const grants = new Map<Service, Grant>();
-  const users = new Map<string, readonly Service[]>();
+  const users = new Map<string, Service[]>();
   const grant = (service: Service, ip: string): void => {
-    users.set(ip, [...(users.get(ip) ?? []), service]);
+    users.getOrInsert(ip, []).push(service);
     grants.set(service, { ip });
   };
   const reject = (service: Service, problem: string): void => {

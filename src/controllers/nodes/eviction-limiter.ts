@@ -45,8 +45,7 @@ export class EvictionLimiter {
     const isDown = (node: Node): boolean => !isNodeReady(node) || unresponsive.has(node.metadata.name);
     const zones = new Map<string, Zone>();
     for (const node of nodes) {
-      const zone = zones.get(zoneOf(node)) ?? { count: 0, downCount: 0 };
-      zones.set(zoneOf(node), zone);
+      const zone = zones.getOrInsertComputed(zoneOf(node), () => ({ count: 0, downCount: 0 }));
       zone.count++;
       if (isDown(node)) zone.downCount++;
     }

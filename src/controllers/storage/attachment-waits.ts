@@ -133,7 +133,7 @@ export class AttachmentWaits {
   /** Records that a pod waits for the attachment, and returns for how long one has. */
   trackPending(attachment: string): number {
     const nowMillis = this.#clock.monotonicMillis();
-    if (!this.#pendingSince.has(attachment)) this.#pendingSince.set(attachment, nowMillis);
+    this.#pendingSince.getOrInsert(attachment, nowMillis);
     return nowMillis - this.#pendingSince.get(attachment)!;
   }
 

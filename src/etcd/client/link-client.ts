@@ -131,9 +131,7 @@ export class LinkEtcdClient implements EtcdClient {
   #receive(message: ServerMessage): void {
     switch (message.type) {
       case 'range-part': {
-        const parts = this.#rangeParts.get(message.id) ?? [];
-        this.#rangeParts.set(message.id, parts);
-        parts.push(message.kvs);
+        this.#rangeParts.getOrInsert(message.id, []).push(message.kvs);
         this.#send({ type: 'range-next', id: message.id });
         return;
       }

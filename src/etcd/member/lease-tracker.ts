@@ -122,8 +122,9 @@ export class LeaseTracker {
   async #clearCheckpoint(id: LeaseId): Promise<void> {
     // Repeats if another checkpoint became due in the meantime.
     while (this.#clearing.has(id) || this.#expiry.takeShortened(id)) {
-      const cleared = this.#clearing.get(id) ?? this.#options.checkpoint([{ id, remainingTtlSeconds: 0 }]);
-      this.#clearing.set(id, cleared);
+      const cleared = this.#clearing.getOrInsertComputed(id, () =>
+        this.#options.checkpoint([{ id, remainingTtlSeconds: 0 }]),
+      );
       try {
         await cleared;
       } catch (error) {

@@ -36,13 +36,10 @@ export class AllPeerMetrics {
   readonly #roundTripSeconds = new HistogramFamily(['To'], exponentialBounds(0.0001, 2, 16));
 
   of(member: MemberId): PeerMetrics {
-    let peer = this.#byPeer.get(member);
-    if (peer === undefined) {
+    return this.#byPeer.getOrInsertComputed(member, () => {
       const seconds = this.#roundTripSeconds.of(member);
-      peer = new PeerMetrics((millis) => seconds.observe(millis / 1000));
-      this.#byPeer.set(member, peer);
-    }
-    return peer;
+      return new PeerMetrics((millis) => seconds.observe(millis / 1000));
+    });
   }
 
   /**

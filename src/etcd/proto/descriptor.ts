@@ -100,9 +100,7 @@ const repeatedLabel = 3;
 export function describe(services: readonly ServiceType[]): readonly DescriptorFile[] {
   const packages = new Map<string, PackageContents>();
   const of = (name: string): PackageContents => {
-    let contents = packages.get(name);
-    if (contents === undefined) packages.set(name, (contents = { messages: [], enums: [], services: [] }));
-    return contents;
+    return packages.getOrInsertComputed(name, () => ({ messages: [], enums: [], services: [] }));
   };
   const seen = new Set<string>();
   const visit = (type: MessageType<object>): void => {

@@ -122,7 +122,7 @@ function splitPath(request: HttpServerRequest): { readonly path: string; readonl
   if (mark < 0) return { path: request.path, query: new Map() };
   const query = new Map<string, string[]>();
   for (const [name, value] of new URLSearchParams(request.path.slice(mark + 1))) {
-    query.set(name, [...(query.get(name) ?? []), value]);
+    query.getOrInsert(name, []).push(value);
   }
   return { path: request.path.slice(0, mark), query };
 }

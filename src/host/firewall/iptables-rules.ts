@@ -51,8 +51,7 @@ export function readIptablesRules(program: string, text: string): readonly BaseC
       .split(' ');
     const rule = command === '-A' ? ruleOf(words.join(' ')) : undefined;
     if (rule === undefined) continue;
-    if (!chains.has(chain)) chains.set(chain, []);
-    chains.get(chain)!.push(rule);
+    chains.getOrInsert(chain, []).push(rule);
   }
   return (['input', 'forward'] as const).map((hook) => {
     const name = hook.toUpperCase();

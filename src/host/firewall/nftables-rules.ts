@@ -38,7 +38,7 @@ export function readNftablesRules(json: string): readonly BaseChain[] {
   const chains = new Map<string, Rule[]>();
   for (const item of items) {
     const { chain, expr } = mapOf(item['rule']);
-    if (!chains.has(textOf(chain))) chains.set(textOf(chain), []);
+    chains.getOrInsert(textOf(chain), []);
     for (const rule of rulesOf(listOf(expr), sets)) chains.get(textOf(chain))!.push(rule);
   }
   return items.flatMap((item): BaseChain[] => {

@@ -51,8 +51,7 @@ export class NodeChanges {
   }
 
   shapeText(shape: PodShape): string {
-    if (!this.#shapeTexts.has(shape)) this.#shapeTexts.set(shape, JSON.stringify(shape));
-    return this.#shapeTexts.get(shape)!;
+    return this.#shapeTexts.getOrInsertComputed(shape, () => JSON.stringify(shape));
   }
 
   #update(sent: SentNode, node: NodeView): string {

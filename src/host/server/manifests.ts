@@ -40,8 +40,7 @@ export async function runManifestLoop(
     for (const path of selected.paths) {
       const isAddon = selection.addonFiles?.includes(path) === true;
       const name = isAddon ? `add-on ${basename(path)}` : relative(directory, path);
-      const file = files.get(path) ?? new ManifestFile(platform, client, path, name);
-      files.set(path, file);
+      const file = files.getOrInsertComputed(path, () => new ManifestFile(platform, client, path, name));
       try {
         records ??= ManifestRecords.read(client);
         const isApplied = await file.sync(await records, { followsAddon: hasAppliedAddon });

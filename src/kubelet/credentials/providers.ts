@@ -111,8 +111,9 @@ export class CredentialProviders {
         this.#cache.delete(key);
     const [cached] = cacheKeyTypes.flatMap((type) => this.#cache.get(keyOf(type)) ?? []);
     if (cached !== undefined) return cached.entries;
-    const call = this.#calls.get(keyOf('Image')) ?? this.#call(provider, { image, ...request });
-    this.#calls.set(keyOf('Image'), call);
+    const call = this.#calls.getOrInsertComputed(keyOf('Image'), () =>
+      this.#call(provider, { image, ...request }),
+    );
     const response = await call.finally(() => this.#calls.delete(keyOf('Image')));
     if (response.cacheMillis > 0)
       this.#cache.set(keyOf(response.cacheKeyType), {

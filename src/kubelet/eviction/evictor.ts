@@ -299,8 +299,7 @@ export class Evictor {
       if (!short.some((each) => each.key === key)) this.#softSince.delete(key);
     return short.filter(({ key, signal, isHard }) => {
       if (isHard) return true;
-      const sinceMillis = this.#softSince.get(key) ?? nowMillis;
-      this.#softSince.set(key, sinceMillis);
+      const sinceMillis = this.#softSince.getOrInsert(key, nowMillis);
       return nowMillis - sinceMillis >= (softGraceMillis?.[signal] ?? waitSeconds * 1000);
     });
   }
@@ -318,8 +317,7 @@ export class Evictor {
     let pods: readonly MeasuredPod[] | undefined;
     let allVolumes: readonly MeasuredVolume[] | undefined;
     for (const gauge of gauges) {
-      const history = this.#histories.get(gauge.key) ?? new UsageHistory();
-      this.#histories.set(gauge.key, history);
+      const history = this.#histories.getOrInsertComputed(gauge.key, () => new UsageHistory());
       // Only a real host has programs of its own, which the first measurement separates from the pods.
       if (!history.isDue(gauge, diskGuard !== undefined) && !due.includes(gauge)) {
         history.confirm(nowMillis);

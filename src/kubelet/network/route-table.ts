@@ -49,7 +49,7 @@ export async function applyNodeRoutes(
         problems.set(podCidr, `failed to set up VXLAN: ${error.stderr.trim()}`);
     }
     for (const [podCidr, problem] of await replaceRoutes(commands, block.family, device, desired)) {
-      if (!problems.has(podCidr)) problems.set(podCidr, problem);
+      problems.getOrInsert(podCidr, problem);
     }
     if (!hasTable) continue;
     // Writing the table again restores the protection of the loopback addresses if the ruleset was flushed.

@@ -86,8 +86,7 @@ export class ActivityMeter {
     containers: readonly RuntimeContainer[],
     devices: ReadonlyMap<string, string>,
   ): Promise<PodActivity> {
-    const oomKills = this.#oomKills.get(pod.metadata.uid) ?? new Map<string, OomKills>();
-    this.#oomKills.set(pod.metadata.uid, oomKills);
+    const oomKills = this.#oomKills.getOrInsertComputed(pod.metadata.uid, () => new Map<string, OomKills>());
     const disks: PodActivity['disks'][number][] = [];
     const pids: string[] = [];
     for (const { id, name, attempt, state, reason } of containers) {

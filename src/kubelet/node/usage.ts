@@ -48,9 +48,7 @@ export async function podUsages(runtime: Runtime, pods: Lister<Pod>): Promise<re
     const used = stats.get(container.id);
     const uid = uids.get(container.sandboxId);
     if (used === undefined || uid === undefined) continue;
-    const usages = byPod.get(uid) ?? [];
-    byPod.set(uid, usages);
-    usages.push(usageOf(container, used));
+    byPod.getOrInsert(uid, []).push(usageOf(container, used));
   }
   return pods.list().flatMap((pod) => {
     const containers = byPod.get(pod.metadata.uid) ?? [];

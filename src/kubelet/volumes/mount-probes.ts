@@ -35,8 +35,9 @@ export class MountProbes {
    */
   async isIntact(path: string): Promise<boolean> {
     const limits = { millisMax: Infinity, signal: this.#stopped.signal };
-    const probe = this.#probes.get(path) ?? runTool(this.#platform, ['stat', '-f', path], limits);
-    this.#probes.set(path, probe);
+    const probe = this.#probes.getOrInsertComputed(path, () =>
+      runTool(this.#platform, ['stat', '-f', path], limits),
+    );
     if (!(await settlesWithin(this.#platform.clock, probe, waitMillisMax)))
       throw new VolumeError(
         `the file system at ${path} does not respond: check its CSI driver and its storage`,

@@ -232,17 +232,14 @@ export class AuthStore {
   }
 
   #mergedOf(user: User): MergedPermissions {
-    let merged = this.#merged.get(user.name);
-    if (merged === undefined) {
+    return this.#merged.getOrInsertComputed(user.name, () => {
       const permissions = user.roles.flatMap((name) => this.#roles.get(name)?.permissions ?? []);
       const { read, write, readWrite } = permissionTypes;
-      merged = {
+      return {
         read: new SpanSet(permissions.filter(({ type }) => type === read || type === readWrite)),
         write: new SpanSet(permissions.filter(({ type }) => type === write || type === readWrite)),
       };
-      this.#merged.set(user.name, merged);
-    }
-    return merged;
+    });
   }
 
   #authenticate(name: string, prefix: string, index: number): Result<AuthResponse, AuthErrorCode> {

@@ -58,8 +58,11 @@ export function containUnhandledRejections(): void {
 
 function count(site: ContainmentSite): Tally {
   const nowMillis = performance.now();
-  const tally = tallies.get(site) ?? { count: 0, windowStartMillis: nowMillis, countInWindow: 0 };
-  tallies.set(site, tally);
+  const tally = tallies.getOrInsertComputed(site, () => ({
+    count: 0,
+    windowStartMillis: nowMillis,
+    countInWindow: 0,
+  }));
   if (nowMillis - tally.windowStartMillis >= windowMillis) {
     tally.windowStartMillis = nowMillis;
     tally.countInWindow = 0;

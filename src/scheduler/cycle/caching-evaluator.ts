@@ -79,8 +79,7 @@ export class NodeResults {
       if (this.sums[slot] === rejectedSum) continue;
       let key = '';
       for (const i of normalized) if (this.scores[i]![slot] !== 0) key += `${i}=${this.scores[i]![slot]} `;
-      let members = byScores.get(key);
-      if (members === undefined) byScores.set(key, (members = { positions: [], slots: [] }));
+      const members = byScores.getOrInsertComputed(key, () => ({ positions: [], slots: [] }));
       members.positions.push(position);
       members.slots.push(slot);
     }

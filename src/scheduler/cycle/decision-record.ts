@@ -108,9 +108,12 @@ function groupRejections(rejected: readonly Rejected[], namedMax: number): reado
   for (const { node, pluginRejection } of rejected) {
     const { reasons } = pluginRejection.rejection;
     const key = `${pluginRejection.plugin}\n${reasons.join('\n')}`;
-    let group = groups.get(key);
-    if (group === undefined)
-      groups.set(key, (group = { plugin: pluginRejection.plugin, reasons, nodes: [], count: 0 }));
+    const group = groups.getOrInsertComputed(key, () => ({
+      plugin: pluginRejection.plugin,
+      reasons,
+      nodes: [],
+      count: 0,
+    }));
     group.count++;
     if (group.nodes.length < namedMax) group.nodes.push(node.name);
   }

@@ -83,15 +83,13 @@ export class Evaluators {
   }
 
   #sharedResults(shape: PodShape): readonly (NodeResults | undefined)[] {
-    let keys = this.#keys.get(shape);
-    if (keys === undefined) {
+    const keys = this.#keys.getOrInsertComputed(shape, () => {
       const { nodeSelector, affinity, tolerations, requests, scoredRequests, gpu, hostPorts, disks } = shape;
-      keys = {
+      return {
         spec: JSON.stringify([nodeSelector, affinity.nodeAffinity, tolerations]),
         resources: JSON.stringify([requests, scoredRequests, gpu, hostPorts, disks]),
       };
-      this.#keys.set(shape, keys);
-    }
+    });
     return [
       this.#bySpec.get(keys.spec, () => new NodeResults(shape, this.#ofSpec)),
       this.#sharesByResources

@@ -105,11 +105,6 @@ export class Gangs {
   #membersOf({ shape }: PodView): Members | undefined {
     const key = gangOf(shape)?.key;
     if (key === undefined) return undefined;
-    let members = this.#members.get(key);
-    if (members === undefined) {
-      members = { waiting: new Map(), placed: new Set() };
-      this.#members.set(key, members);
-    }
-    return members;
+    return this.#members.getOrInsertComputed(key, () => ({ waiting: new Map(), placed: new Set() }));
   }
 }

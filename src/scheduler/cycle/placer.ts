@@ -238,7 +238,7 @@ export class Placer {
       if (rejection !== undefined) actions.push(...rejection);
       if (rejection !== undefined || victim.terminating) continue;
       const name = cache.nodeOf(victim.uid) ?? node;
-      victimsByNode.set(name, [...(victimsByNode.get(name) ?? []), victim]);
+      victimsByNode.getOrInsert(name, []).push(victim);
     }
     for (const [name, some] of victimsByNode)
       actions.push({ type: 'evict', victims: some, preemptor, node: name });

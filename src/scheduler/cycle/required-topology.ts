@@ -28,13 +28,13 @@ export function domainsFor(shape: PodShape, nodes: readonly NodeView[]): readonl
 export function confineShape(shape: PodShape, domain: string): PodShape {
   const { requiredTopology: label, ...rest } = shape;
   if (label === undefined) return shape;
-  const byDomain = confinedShapes.get(shape) ?? new Map<string, PodShape>();
-  confinedShapes.set(shape, byDomain);
+  const byDomain = confinedShapes.getOrInsertComputed(shape, () => new Map<string, PodShape>());
   // A pod that selects another domain must fit no node.
   const value = (shape.nodeSelector[label] ?? domain) === domain ? domain : '';
-  if (!byDomain.has(value))
-    byDomain.set(value, { ...rest, nodeSelector: { ...shape.nodeSelector, [label]: value } });
-  return byDomain.get(value)!;
+  return byDomain.getOrInsertComputed(value, () => ({
+    ...rest,
+    nodeSelector: { ...shape.nodeSelector, [label]: value },
+  }));
 }
 
 export function confinePod(pod: PodView, domain: string | undefined): PodView {

@@ -332,9 +332,7 @@ export class JobPlacer {
       this.#emptyRoomVersion = this.#cluster.version;
       this.#emptyRoom = new WeakMap();
     }
-    let counted = this.#emptyRoom.get(shape);
-    if (counted === undefined) this.#emptyRoom.set(shape, (counted = { room: 0, nodes: 0 }));
-    return counted;
+    return this.#emptyRoom.getOrInsertComputed(shape, () => ({ room: 0, nodes: 0 }));
   }
 
   #hasEmptyRoom(shape: PodShape, podCount: number): boolean {
@@ -409,8 +407,7 @@ export class JobPlacer {
 
   #allocateBatch(job: JobSpec, uid: string, node: NodeView, first: number, podCount: number): Allocation {
     const { pod } = job;
-    let shapes = this.#batchShapes.get(pod.shape);
-    if (shapes === undefined) this.#batchShapes.set(pod.shape, (shapes = []));
+    const shapes = this.#batchShapes.getOrInsert(pod.shape, []);
     const shape = (shapes[podCount] ??= multipliedShape(pod.shape, podCount));
     const devices = shape.gpu === undefined ? [] : tightestDevices(shape.gpu, node.gpus);
     const { nowMillis } = this.#cluster.snapshot();

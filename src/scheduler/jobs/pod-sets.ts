@@ -31,8 +31,7 @@ export function podSetsOf(pods: readonly PodView[]): readonly PodSet[] {
   const byKey = new Map<string, PodSet>();
   for (const [index, { shape }] of pods.entries()) {
     const key = demandKeyOf(shape);
-    if (!byKey.has(key)) byKey.set(key, { shape, indexes: [] });
-    byKey.get(key)!.indexes.push(index);
+    byKey.getOrInsertComputed(key, () => ({ shape, indexes: [] })).indexes.push(index);
   }
   knownSets.set(pods, (sets = [...byKey.values()]));
   return sets;

@@ -502,8 +502,7 @@ function sharedGpusOf(job: Job, allocations: readonly Allocation[]): string {
 function areDevicesFree(allocations: readonly Allocation[]): boolean {
   const left = new Map<Allocation['node'], number[]>();
   return allocations.every(({ node, devices, entry }) => {
-    const milliLeft = left.get(node) ?? [...node.gpus.milliLeft];
-    left.set(node, milliLeft);
+    const milliLeft = left.getOrInsertComputed(node, () => [...node.gpus.milliLeft]);
     return devices.every((device) => (milliLeft[device]! -= entry.shape.gpu!.milli) >= 0);
   });
 }

@@ -54,8 +54,7 @@ export class ModuleEvaluator {
     if (known !== undefined) return known;
     const exports = {};
     evaluated.set(path, exports);
-    const body = this.#bodies.get(path) ?? this.#compile(path, 'function');
-    this.#bodies.set(path, body);
+    const body = this.#bodies.getOrInsertComputed(path, () => this.#compile(path, 'function'));
     body(exports, this.#requireFrom(path, evaluated));
     return exports;
   }

@@ -50,7 +50,7 @@ class PodsByLabel implements PodIndex {
     const group: PodGroup = new Map();
     this.#byShape.set(shape, group);
     for (const key of keysOf(shape))
-      this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<PodGroup>()).add(group));
+      this.#byKey.getOrInsertComputed(key, () => new Set<PodGroup>()).add(group);
     return group;
   }
 
@@ -68,13 +68,10 @@ export const podsByLabel = (): PodsByLabel => new PodsByLabel();
 
 /** A shape is found by its own labels, and by those that its affinity terms require. */
 function keysOf(shape: PodShape): readonly string[] {
-  let keys = keysByShape.get(shape);
-  if (keys === undefined) {
+  return keysByShape.getOrInsertComputed(shape, () => {
     const required = termSelectorsOf(shape).flatMap((selector) => requirementsOf(selector).at(-1)!);
-    keys = [...labelsOf(shape), ...required.map(termKey)];
-    keysByShape.set(shape, keys);
-  }
-  return keys;
+    return [...labelsOf(shape), ...required.map(termKey)];
+  });
 }
 
 function termKey(label: string): string {

@@ -72,8 +72,7 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       if (pod.claims.length === 0) return undefined;
       const claims = claimsOf(pod, objects);
       if ('reasons' in claims) return { everywhere: claims };
-      const reservations = reservationsByObjects.get(objects) ?? new Map<string, Plan>();
-      reservationsByObjects.set(objects, reservations);
+      const reservations = reservationsByObjects.getOrInsertComputed(objects, () => new Map<string, Plan>());
       current = reservations;
       const reserved = new Set(
         [...reservations.values()].flatMap(({ toBind }) => toBind.map(({ volume }) => volume.metadata.name)),

@@ -22,9 +22,7 @@ export function typicalPodsOf(shapes: Iterable<PodShape>): readonly TypicalPod[]
   let total = 0;
   for (const { requests, gpu } of shapes) {
     const key = JSON.stringify([requests.milliCpu, gpu]);
-    const kind = kinds.get(key) ?? { milliCpu: requests.milliCpu, gpu, count: 0 };
-    kind.count++;
-    kinds.set(key, kind);
+    kinds.getOrInsertComputed(key, () => ({ milliCpu: requests.milliCpu, gpu, count: 0 })).count++;
     total++;
   }
   // Use the authors' order, because shares are summed in it and scores are rounded sums.

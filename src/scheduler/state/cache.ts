@@ -299,12 +299,10 @@ export class SchedulerCache {
 
   /** Returns the node's entry, creating it if needed, because a pod may be observed before its node. */
   #infoOf(name: string): NodeInfo {
-    let info = this.#nodes.get(name);
-    if (info === undefined) {
-      info = new NodeInfo(name, this.#freeSlots.pop() ?? this.#slotCount++);
-      this.#nodes.set(name, info);
-    }
-    return info;
+    return this.#nodes.getOrInsertComputed(
+      name,
+      () => new NodeInfo(name, this.#freeSlots.pop() ?? this.#slotCount++),
+    );
   }
 
   #dropIfUnused(info: NodeInfo): void {

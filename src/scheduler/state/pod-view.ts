@@ -106,11 +106,7 @@ export class PodViews {
   readonly #views = new WeakMap<Pod, PodView>();
 
   of(pod: Pod): PodView {
-    const cached = this.#views.get(pod);
-    if (cached !== undefined) return cached;
-    const view = this.#viewOf(pod);
-    this.#views.set(pod, view);
-    return view;
+    return this.#views.getOrInsertComputed(pod, () => this.#viewOf(pod));
   }
 
   #viewOf(pod: Pod): PodView {

@@ -16,11 +16,7 @@ export class Topology {
     for (const { labels, slot } of nodes) {
       if (!Object.hasOwn(labels, key)) continue;
       const value = labels[key]!;
-      let domain = this.#domains.get(value);
-      if (domain === undefined) {
-        domain = this.#domains.size;
-        this.#domains.set(value, domain);
-      }
+      const domain = this.#domains.getOrInsert(value, this.#domains.size);
       this.#domainOfSlot[slot] = domain;
     }
   }

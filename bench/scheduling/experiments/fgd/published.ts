@@ -44,9 +44,7 @@ export function readPublishedRuns(directory: string): readonly PublishedRun[] {
     const { rows } = readCsv(join(directory, file), ['workload', 'sc_policy', 'seed'], readRun);
     for (const { curve, ...run } of rows) {
       const key = `${run.list} ${run.policy} ${run.seed}`;
-      const known = runs.get(key) ?? { ...run, curves: noCurves() };
-      known.curves[field] = curve;
-      runs.set(key, known);
+      runs.getOrInsertComputed(key, () => ({ ...run, curves: noCurves() })).curves[field] = curve;
     }
   }
   return [...runs.values()];

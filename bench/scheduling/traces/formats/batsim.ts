@@ -97,8 +97,7 @@ class Profiles {
     const profile = this.#profiles[name];
     if (!isMap(profile)) throw new RowError(`there is no profile ${JSON.stringify(name)}`);
     if (depth > nestingMax) throw new RowError(`the profile ${JSON.stringify(name)} contains itself`);
-    if (!this.#works.has(name)) this.#works.set(name, { ...noWork, ...this.#parse(profile, depth) });
-    return this.#works.get(name)!;
+    return this.#works.getOrInsertComputed(name, () => ({ ...noWork, ...this.#parse(profile, depth) }));
   }
 
   /** The types have other names in each major version of Batsim. */

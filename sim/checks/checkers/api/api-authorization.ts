@@ -66,8 +66,7 @@ export class ApiAuthorization implements Checker {
     { history }: ClusterState,
   ): string | undefined {
     const key = `${access.user} ${access.groups.join()}`;
-    const grants = this.#grantsByUser.get(key) ?? grantsOf(access, history);
-    this.#grantsByUser.set(key, grants);
+    const grants = this.#grantsByUser.getOrInsertComputed(key, () => grantsOf(access, history));
     this.exercised = true;
     if (status === 403 && this.#horizon.isCalm) {
       const isDenial =
@@ -118,8 +117,7 @@ export class ApiAuthorization implements Checker {
   #callerOf(request: HttpServerRequest): Pick<Access, 'user' | 'groups'> | undefined {
     const token = request.headers['authorization'];
     if (token === undefined || request.identity !== undefined) return request.identity;
-    const user = this.#usersByToken.get(token) ?? claimedUser(request, undefined);
-    this.#usersByToken.set(token, user);
+    const user = this.#usersByToken.getOrInsertComputed(token, () => claimedUser(request, undefined));
     const [, kind, namespace] = user.split(':');
     return kind === 'serviceaccount'
       ? { user, groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`] }

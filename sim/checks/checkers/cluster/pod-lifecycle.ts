@@ -29,7 +29,7 @@ export class PodLifecycle implements Checker {
       if (pod === undefined) return undefined;
       this.exercised = true;
       const problem = this.#checkOrder(pod, observation.process, state);
-      this.#starts.set(podUid, (this.#starts.get(podUid) ?? new Set<string>()).add(container));
+      this.#starts.getOrInsertComputed(podUid, () => new Set<string>()).add(container);
       return this.#violation(pod, problem && `started its container ${container} ${problem}`, atMillis);
     } else if (observation.type === 'object-changed' && isKind(observation.object, pods)) {
       const { object: pod, change, request } = observation;

@@ -146,16 +146,11 @@ export class VoteRules extends RaftChecker {
   }
 
   #electionOf(term: number): Election {
-    let election = this.#elections.get(term);
-    if (election === undefined) {
-      election = {
-        votes: new Map(),
-        requests: new Map(),
-        preVotes: new Map(),
-        hasPreVoteMajority: new Set(),
-      };
-      this.#elections.set(term, election);
-    }
-    return election;
+    return this.#elections.getOrInsertComputed(term, () => ({
+      votes: new Map(),
+      requests: new Map(),
+      preVotes: new Map(),
+      hasPreVoteMajority: new Set(),
+    }));
   }
 }

@@ -78,7 +78,7 @@ export class CaRotation extends FactChecker {
     else if (key.startsWith(nodesPrefix)) this.#nodes.add(key.slice(nodesPrefix.length));
     else if (key.startsWith(joinTokensRange.key)) {
       const pin = this.#rotation?.stage === 'retire' ? this.#rotation.pin : undefined;
-      if (!this.#joinTokens.has(key)) this.#joinTokens.set(key, pin);
+      this.#joinTokens.getOrInsert(key, pin);
     } else if (key.startsWith('/registry/secrets/')) return this.#secretChanged(key, value);
     return undefined;
   }

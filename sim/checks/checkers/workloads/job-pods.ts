@@ -47,9 +47,8 @@ export class JobPods {
   }
 
   update(job: Job, pod: Pod, revision: number): void {
-    const outcomes = this.#byJob.get(job.metadata.uid) ?? new Map<string, PodOutcome>();
-    this.#byJob.set(job.metadata.uid, outcomes);
-    const outcome: PodOutcome = outcomes.get(pod.metadata.uid) ?? {
+    const outcomes = this.#byJob.getOrInsertComputed(job.metadata.uid, () => new Map<string, PodOutcome>());
+    const outcome = outcomes.getOrInsertComputed(pod.metadata.uid, () => ({
       uid: pod.metadata.uid,
       index: indexOf(pod),
       phase: undefined,
@@ -58,8 +57,7 @@ export class JobPods {
       mustCountFrom: Infinity,
       actions: new Set(),
       restarts: 0,
-    };
-    outcomes.set(pod.metadata.uid, outcome);
+    }));
     outcome.restarts = Math.max(
       outcome.restarts,
       sumOf(containersOf(pod), (one) => one.restartCount),

@@ -293,7 +293,7 @@ class Build {
     const content = this.#workspace[use === 'data' ? 'read' : 'readPlain'](directory, name);
     this.#rejectIgnored(path);
     // The checked copy of a kustomization must stay.
-    if (!this.#files.has(path)) this.#files.set(path, content);
+    this.#files.getOrInsert(path, content);
     if (use === 'patch') {
       sources[shown(path)] = content.toString();
       this.#patches.unshift(shown(path));

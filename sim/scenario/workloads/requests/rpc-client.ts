@@ -118,8 +118,10 @@ export class RpcClient {
 
   #stream(address: Address, path: string, request: Uint8Array, isEndless = false): Promise<Reply> {
     const { random } = this.#platform;
-    const channel = this.#channels.get(address.host) ?? new GrpcChannel(this.#platform, address);
-    this.#channels.set(address.host, channel);
+    const channel = this.#channels.getOrInsertComputed(
+      address.host,
+      () => new GrpcChannel(this.#platform, address),
+    );
     return new Promise((resolve) => {
       const messages: Uint8Array[] = [];
       const call = channel.stream(

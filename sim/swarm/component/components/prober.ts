@@ -159,8 +159,12 @@ class ProbedNetwork {
     this.#run.check(rules['probes-justified'], isAllowed && !isOff, () => `probed ${host}`);
     if (now - this.#sentAtMillis > gapMillisMax) this.#interrupt();
     this.#sentAtMillis = now;
-    const path = this.paths.get(name) ?? { rounds: [], steadyFrom: 0, isProven: false, sentAtMillis: -1 };
-    this.paths.set(name, path);
+    const path = this.paths.getOrInsertComputed(name, () => ({
+      rounds: [],
+      steadyFrom: 0,
+      isProven: false,
+      sentAtMillis: -1,
+    }));
     const isLost = this.#has('silent', name) || (this.#has('lossy', name) && port % 2 === 0);
     const outcome = isLost ? 'silent' : 'clean';
     if (path.sentAtMillis < now) {

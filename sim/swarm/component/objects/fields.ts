@@ -48,8 +48,7 @@ const sizes: Readonly<Record<string, number>> = {
 const trees = new WeakMap<Struct, readonly FieldNode[]>();
 
 export function fieldsOf(kind: Struct): readonly FieldNode[] {
-  if (!trees.has(kind)) trees.set(kind, buildTree(kind, [], []));
-  return trees.get(kind)!;
+  return trees.getOrInsertComputed(kind, () => buildTree(kind, [], []));
 }
 
 function buildTree(struct: Struct, above: readonly Struct[], prefixes: readonly string[]): FieldNode[] {

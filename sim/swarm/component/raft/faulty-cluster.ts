@@ -16,9 +16,7 @@ const reorderedMessagesMax = 8;
 const inFlightMessagesMax = 200;
 
 function queueOf<T>(queues: Map<MemberId, T[]>, member: MemberId): T[] {
-  const queue = queues.get(member) ?? [];
-  queues.set(member, queue);
-  return queue;
+  return queues.getOrInsert(member, []);
 }
 
 /**

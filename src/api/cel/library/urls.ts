@@ -65,8 +65,7 @@ function escapePath(path: string): string {
 function queryMap(query: string): Mapping {
   const values = new Map<string, string[]>();
   for (const [key, value] of new URLSearchParams(`?${query}`)) {
-    if (!values.has(key)) values.set(key, []);
-    values.get(key)!.push(value);
+    values.getOrInsert(key, []).push(value);
   }
   return new PlainMap(Array.from(values, ([key, list]) => [key, new PlainList(list)] as const));
 }

@@ -34,11 +34,8 @@ export function environmentWith(additions: Pick<Environment, 'findStruct' | 'fun
 const programs = new WeakMap<object, Map<string, Result<Program, string>>>();
 
 function programOf(holder: object, source: string, within: Environment): Result<Program, string> {
-  let known = programs.get(holder);
-  if (known === undefined) programs.set(holder, (known = new Map()));
-  let program = known.get(source);
-  if (program === undefined) known.set(source, (program = compile(source, within)));
-  return program;
+  const known = programs.getOrInsertComputed(holder, () => new Map());
+  return known.getOrInsertComputed(source, () => compile(source, within));
 }
 
 /**

@@ -40,7 +40,7 @@ export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionP
         const { violations, notes } = await evaluatePolicy(bound);
         for (const [key, value] of notes) {
           const name = `${bound.policy.metadata.name}/${key}`;
-          annotations.set(name, (annotations.get(name) ?? new Set<string>()).add(value));
+          annotations.getOrInsertComputed(name, () => new Set<string>()).add(value);
         }
         for (const violation of violations) {
           if (actions.includes('Audit')) {

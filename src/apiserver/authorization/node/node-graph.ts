@@ -63,8 +63,7 @@ class Edges {
   readonly #counts = new Map<string, Map<string, number>>();
 
   add(from: string, to: string): void {
-    const targets = this.#counts.get(from) ?? new Map<string, number>();
-    this.#counts.set(from, targets);
+    const targets = this.#counts.getOrInsertComputed(from, () => new Map<string, number>());
     targets.set(to, (targets.get(to) ?? 0) + 1);
   }
 

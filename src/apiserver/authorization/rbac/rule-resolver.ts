@@ -149,9 +149,7 @@ export class RuleResolver {
     }
     for (const subject of current?.subjects ?? []) {
       const key = subjectKey(subject, namespace);
-      const byName = bySubject.get(key) ?? new Map<string, Binding>();
-      bySubject.set(key, byName);
-      byName.set(name, current!);
+      bySubject.getOrInsertComputed(key, () => new Map<string, Binding>()).set(name, current!);
     }
     if (bySubject.size === 0) this.#bindings.delete(namespace);
     else this.#bindings.set(namespace, bySubject);

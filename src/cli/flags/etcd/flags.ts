@@ -215,7 +215,7 @@ export function readInitialCluster(text: string): ReadonlyMap<string, readonly E
       throw usageError(`invalid --initial-cluster "${text}": "${part}" is not of the form NAME=URL`);
     const name = part.slice(0, at).trim();
     const url = readUrl('initial-cluster', part.slice(at + 1).trim());
-    members.set(name, [...(members.get(name) ?? []), url]);
+    members.getOrInsert(name, []).push(url);
   }
   return members;
 }

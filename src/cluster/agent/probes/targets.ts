@@ -46,9 +46,8 @@ export function findTargets(
     for (const endpoint of slice.endpoints ?? []) {
       const { nodeName = '', conditions: { ready = true, serving = false } = {} } = endpoint;
       const [address = ''] = endpoint.addresses;
-      const own = endpointsByNode.get(nodeName) ?? new Map<string, boolean>();
+      const own = endpointsByNode.getOrInsertComputed(nodeName, () => new Map<string, boolean>());
       own.set(address, own.get(address) === true || ready || serving || isSuspectEndpoint(slice, endpoint));
-      endpointsByNode.set(nodeName, own);
     }
   }
   return nodes.flatMap((node) => targetOf(node, endpointsByNode.get(node.metadata.name)) ?? []);

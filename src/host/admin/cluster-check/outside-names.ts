@@ -19,7 +19,7 @@ export async function checkOutsideNames(run: CheckRun, observations: readonly Ob
     ...passedOn(hostsWith(''), what, `pods resolve ${outsideName}`),
     ...untestedOn(hostsWith(undefined), what, 'pods have no cluster DNS there'),
   );
-  const hostsByReason = new Map<string, readonly string[]>();
+  const hostsByReason = new Map<string, string[]>();
   await Promise.all(
     observations.map(async ({ node, report: { outside } }, i) => {
       if (outside === undefined || outside.problem === '') return;
@@ -35,7 +35,7 @@ export async function checkOutsideNames(run: CheckRun, observations: readonly Ob
         own === undefined
           ? 'the pod returned no result'
           : `the node itself cannot resolve ${outsideName} with ${own.servers} (${own.problem})`;
-      hostsByReason.set(reason, [...(hostsByReason.get(reason) ?? []), host]);
+      hostsByReason.getOrInsert(reason, []).push(host);
     }),
   );
   for (const [reason, hosts] of hostsByReason)

@@ -55,9 +55,7 @@ export class HostLinks {
 
   /** Returns the link for an address as of the last `read`, or the reason that there is none. */
   locate(ip: string): VirtualIp | string {
-    const located = this.#located.get(ip) ?? locateForServer(this.#config, ip, this.#interfaces);
-    this.#located.set(ip, located);
-    return located;
+    return this.#located.getOrInsertComputed(ip, () => locateForServer(this.#config, ip, this.#interfaces));
   }
 
   /** Returns the hardware address of the link for an address, or an empty string if there is none. */

@@ -291,9 +291,7 @@ export class LmdbBackend implements Backend {
   delete(main: number, sub: number): void {
     const length = this.#recordLength(main, sub);
     assert(length !== undefined, () => `no record at ${main}.${sub}`);
-    const subs = this.#stepDeletes.get(main);
-    if (subs === undefined) this.#stepDeletes.set(main, new Set([sub]));
-    else subs.add(sub);
+    this.#stepDeletes.getOrInsertComputed(main, () => new Set()).add(sub);
     this.#liveBytes -= length + recordKeyBytes;
     this.#recordCount--;
     this.#stepOperations++;

@@ -168,11 +168,9 @@ export class CriRuntime implements Runtime {
 
   runPodSandbox(config: PodSandboxConfig): Promise<string> {
     const { uid } = config;
-    const pending = this.#starting.get(uid);
-    if (pending !== undefined) return pending;
-    const starting = this.#runPodSandbox(config).finally(() => this.#starting.delete(uid));
-    this.#starting.set(uid, starting);
-    return starting;
+    return this.#starting.getOrInsertComputed(uid, () =>
+      this.#runPodSandbox(config).finally(() => this.#starting.delete(uid)),
+    );
   }
 
   async #runPodSandbox(config: PodSandboxConfig): Promise<string> {

@@ -29,11 +29,9 @@ export async function downloadLayers<Layer extends Descriptor>(
   const archives = new Map<string, Promise<string>>();
   const start = (index: number): Promise<string> => {
     const layer = layers[index]!;
-    const archive =
-      archives.get(layer.digest) ??
-      downloadDraft({ ...download, source: sources[index % sources.length]!, signal }, layer);
-    archives.set(layer.digest, archive);
-    return archive;
+    return archives.getOrInsertComputed(layer.digest, () =>
+      downloadDraft({ ...download, source: sources[index % sources.length]!, signal }, layer),
+    );
   };
   const needed = new Set(layers.map(({ digest }) => blobPath(directory, digest)));
   await locks.claim(needed, async () => {

@@ -23,7 +23,7 @@ export function compileFilter(profile: SeccompProfile, architecture: Architectur
       const number = callNumbers.get(name);
       // Profiles may list calls that exist only on other architectures.
       if (number === undefined) continue;
-      rules.set(number, [...(rules.get(number) ?? []), rule]);
+      rules.getOrInsert(number, []).push(rule);
     }
   }
   const newest = Math.max(...callNumbers.values());

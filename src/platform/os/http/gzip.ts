@@ -69,8 +69,7 @@ async function* gzipped(body: HttpResponse['body']): AsyncGenerator<Uint8Array, 
     hasStarted = true;
     checksum = crc32(chunk, checksum);
     length += chunk.length;
-    let blocks = deflated.get(chunk);
-    if (blocks === undefined) deflated.set(chunk, (blocks = deflate(chunk, selfContained).then(copyBytes)));
+    const blocks = deflated.getOrInsertComputed(chunk, () => deflate(chunk, selfContained).then(copyBytes));
     yield await blocks;
   }
   const end = new Uint8Array([...lastBlock, ...new Uint8Array(8)]);

@@ -83,9 +83,7 @@ export function limitConnections(server: Server, descriptors: number): void {
 function sharedLimit(): Limit {
   const capacity = Math.floor(ownLimits.openFilesMax() * descriptorShare);
   const unit = 'file descriptors that the limit on open files leaves for connections';
-  const limit = sharedLimits.get(capacity) ?? new Limit(capacity, unit);
-  sharedLimits.set(capacity, limit);
-  return limit;
+  return sharedLimits.getOrInsertComputed(capacity, () => new Limit(capacity, unit));
 }
 
 class AcceptedConnection implements Connection {

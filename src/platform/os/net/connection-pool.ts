@@ -37,7 +37,7 @@ export class ConnectionPool {
     this.delete(connection);
     const client = clientOf(connection);
     this.#entries.set(connection, { client, weight });
-    this.#clients.set(client, (this.#clients.get(client) ?? new Set<Connection>()).add(connection));
+    this.#clients.getOrInsertComputed(client, () => new Set<Connection>()).add(connection);
     this.#used += weight;
   }
 

@@ -80,19 +80,15 @@ export class PodGroups {
 
   add(pod: Pod, view: PodView, seenMillis: number | undefined): Member {
     const name = groupNameOf(pod, view);
-    let group = this.#groups.get(name.key);
-    if (group === undefined) {
-      group = {
-        ...name,
-        spare: new Set(),
-        jobs: new Set(),
-        vacant: new Set(),
-        resizeMethod: elasticFactsOf(pod, view).method,
-        main: undefined,
-        jobsCreated: 0,
-      };
-      this.#groups.set(name.key, group);
-    }
+    const group = this.#groups.getOrInsertComputed(name.key, () => ({
+      ...name,
+      spare: new Set(),
+      jobs: new Set(),
+      vacant: new Set(),
+      resizeMethod: elasticFactsOf(pod, view).method,
+      main: undefined,
+      jobsCreated: 0,
+    }));
     const member: Member = {
       pod,
       view,

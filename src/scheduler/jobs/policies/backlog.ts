@@ -49,8 +49,7 @@ export class Backlog {
     this.remove(job);
     const shape = job.podKind * podCountSpan + job.podCount;
     const id = this.#byTenant ? `${shape} ${job.tenant}` : shape;
-    let group = this.#groups.get(id);
-    if (group === undefined) this.#groups.set(id, (group = { id, entries: [] }));
+    const group = this.#groups.getOrInsertComputed(id, () => ({ id, entries: [] }));
     const entry = { job, key, group };
     const index = indexAfter(group.entries, entry);
     if (index === group.entries.length) group.entries.push(entry);

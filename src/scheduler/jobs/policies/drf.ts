@@ -23,8 +23,7 @@ export const drf: QueuePolicyDefinition<{ weights: string; blocking: boolean }> 
     function schedule(pass: Pass): void {
       for (const job of pass.ended) backlogs.get(job.tenant)?.remove(job);
       for (const job of tenants.update(pass)) {
-        if (!backlogs.has(job.tenant)) backlogs.set(job.tenant, new Backlog());
-        backlogs.get(job.tenant)!.add(job, 0);
+        backlogs.getOrInsertComputed(job.tenant, () => new Backlog()).add(job, 0);
       }
       const { capacity } = pass;
       const heads = new Heap<Ranked>((a, b) => compareRanks(a, b) < 0);

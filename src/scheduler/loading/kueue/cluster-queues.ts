@@ -68,7 +68,7 @@ export function readClusterQueues(
         weights: isMap(fairSharing) ? `${countOf('cpu', fairSharing['weight'] ?? 1)}` : '',
       };
       for (const [parameter, value] of Object.entries(values))
-        if (value !== '') entries.set(parameter, [...(entries.get(parameter) ?? []), `${key}=${value}`]);
+        if (value !== '') entries.getOrInsert(parameter, []).push(`${key}=${value}`);
     } catch (error) {
       throw new Error(`${kind} ${name}: ${(error as Error).message}`, { cause: error });
     }

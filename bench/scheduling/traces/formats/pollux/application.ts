@@ -87,9 +87,7 @@ export class Application {
       );
     if (gpus < 1 || gpus > batch) throw new RowError(`num_replicas is ${gpus}, not from 1 to the batch size`);
     const key = [batch, gpus, roundingMillis].join();
-    if (!this.#trainings.has(key))
-      this.#trainings.set(key, this.#createTraining(batch, gpus, roundingMillis));
-    return this.#trainings.get(key)!;
+    return this.#trainings.getOrInsertComputed(key, () => this.#createTraining(batch, gpus, roundingMillis));
   }
 
   /** Like `training`, but a policy may change the batch size, so the job can use more GPUs. @throws RowError */

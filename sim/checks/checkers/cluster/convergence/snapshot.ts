@@ -103,9 +103,7 @@ export class Snapshot {
     this.nodes = new Map(this.state.list(nodes).map((node) => [node.metadata.name, node]));
     for (const object of this.state.all()) {
       for (const { uid } of object.metadata.ownerReferences ?? []) {
-        const dependents = this.#dependents.get(uid) ?? [];
-        this.#dependents.set(uid, dependents);
-        dependents.push(object);
+        this.#dependents.getOrInsert(uid, []).push(object);
       }
     }
   }

@@ -75,7 +75,7 @@ export class AccountTree {
       factor: 1,
     };
     this.members.push(member);
-    if (isUser) this.#users.set(name, [...(this.#users.get(name) ?? []), member]);
+    if (isUser) this.#users.getOrInsert(name, []).push(member);
     else this.#accounts.set(name, member);
     if (this.#placeholders.has(name)) this.root.children.delete(this.#placeholders.get(name)!);
     const holder = lineageOf(parent).find((above) => above.shares !== 'parent' || above === this.root);

@@ -69,7 +69,7 @@ export class LimitTotals {
       if (resource !== 'node') this.#totals.set(counter, (this.#totals.get(counter) ?? 0) + amount);
       else
         for (const { node } of job.placement)
-          this.#nodes.set(counter, (this.#nodes.get(counter) ?? new Set<string>()).add(node));
+          this.#nodes.getOrInsertComputed(counter, () => new Set<string>()).add(node);
     }
   }
 }
