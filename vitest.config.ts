@@ -13,7 +13,7 @@ import { SampleReporter } from './test/sample-reporter.ts';
 import { SkipReporter } from './test/skip-reporter.ts';
 import { sampleNumber } from './test/thorough.ts';
 
-const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
+const root = RegExp.escape(import.meta.dirname);
 
 // Servers and agents that tests start on this machine must not leave their records in /etc.
 const recordDirectory = join(tmpdir(), `drydock-records-${process.pid}`);

@@ -4,7 +4,6 @@
  * The time of a search does not grow with the number of values, because a repository can have thousands.
  */
 
-import { encodeBase64 } from '../../src/base/base64.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 
 export interface KnownValue {
@@ -128,7 +127,7 @@ function characterPattern(character: string): string {
 function encodedPartsOf(text: string): readonly string[] {
   const bytes = encodeUtf8(text.slice(0, encodedLengthMax));
   return [0, 1, 2].flatMap((offset) => {
-    const whole = encodeBase64(Uint8Array.of(...new Uint8Array(offset), ...bytes));
+    const whole = Uint8Array.of(...new Uint8Array(offset), ...bytes).toBase64();
     const own = whole.slice(Math.ceil((offset * 4) / 3), Math.floor(((offset + bytes.length) * 4) / 3));
     if (own.length < partLengthMin) return [];
     return Array.from({ length: Math.ceil(own.length / partLength) }, (_, i) =>

@@ -10,7 +10,7 @@
 import { equalJson, isMap, listOf, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { readDocuments } from '../../src/api/yaml/document.ts';
 import { formatYaml } from '../../src/api/yaml/format.ts';
-import { decodeBase64, encodeBase64, unwrapBase64 } from '../../src/base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { fieldAt, stringsAt } from './fields.ts';
 import {
@@ -245,7 +245,7 @@ export class Redaction {
     const text =
       bytes === undefined ? (typeof value === 'string' ? value : formatYaml(value)) : decodeUtf8(bytes);
     const redacted = this.#credential(key, text);
-    return bytes === undefined ? redacted : encodeBase64(encodeUtf8(redacted));
+    return bytes === undefined ? redacted : encodeUtf8(redacted).toBase64();
   }
 
   #credential(key: string, text: string): string {

@@ -77,15 +77,6 @@ export function compactBytes(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? bytes.slice() : bytes;
 }
 
-const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
-
-/** Encodes as lower-case hexadecimal. */
-export function toHex(bytes: Iterable<number>): string {
-  let text = '';
-  for (const byte of bytes) text += hexOfByte[byte];
-  return text;
-}
-
 /**
  * Reports whether all bytes from `from` on are zero. Checks eight at a time, because preallocated files are
  * large.

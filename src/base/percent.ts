@@ -1,4 +1,4 @@
-import { encodeUtf8, toHex } from './bytes.ts';
+import { encodeUtf8 } from './bytes.ts';
 
 /** Decodes the %XX escapes in `text`. Returns it unchanged if they are malformed. */
 export function percentDecoded(text: string): string {
@@ -13,7 +13,7 @@ export function percentDecoded(text: string): string {
 /** Percent-encodes the characters that a request line cannot contain: spaces, controls and non-ASCII. */
 export function percentEncoded(target: string): string {
   return target.replaceAll(/[^!-~]+/g, (run) =>
-    toHex(encodeUtf8(run)).toUpperCase().replaceAll(/../g, '%$&'),
+    encodeUtf8(run).toHex().toUpperCase().replaceAll(/../g, '%$&'),
   );
 }
 

@@ -1,4 +1,3 @@
-import { toHex } from '../base/bytes.ts';
 import { defineLimit } from '../base/limits.ts';
 import { ApiError, isApiError, isNamespaceTerminating } from '../api/meta/status.ts';
 import { formatTime } from '../api/formats/time.ts';
@@ -192,6 +191,6 @@ export class EventRecorder {
   }
 
   #suffix(): string {
-    return toHex(this.#platform.random.bytes(8));
+    return this.#platform.random.bytes(8).toHex();
   }
 }

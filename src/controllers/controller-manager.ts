@@ -1,5 +1,4 @@
 import type { FencingToken } from '../api/meta/fencing-token.ts';
-import { toHex } from '../base/bytes.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { createFencedClient } from '../client/fenced-client.ts';
@@ -74,7 +73,7 @@ export class ControllerManager {
   constructor(platform: Platform, options: ControllerManagerOptions) {
     this.#platform = platform;
     this.#options = options;
-    const incarnation = toHex(platform.random.bytes(4));
+    const incarnation = platform.random.bytes(4).toHex();
     this.#identity = `${options.identity}_${incarnation}`;
   }
 

@@ -1,5 +1,4 @@
 import { must } from '../base/assert.ts';
-import { toHex } from '../base/bytes.ts';
 import { isLoopback } from '../base/ip.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { Datagrams } from '../platform/datagrams.ts';
@@ -52,7 +51,7 @@ export class Upstream {
     if (this.#expiry === undefined && !this.#isClosed) this.#refresh();
     const query = withoutCookie(message);
     // The key has all bytes after the ID, so that no client's flags or options affect another's response.
-    const key = `${transport} ${toHex(query.subarray(2))}`;
+    const key = `${transport} ${query.subarray(2).toHex()}`;
     const response = this.#cache.get(key) ?? (await this.#lookUp(key, query, transport));
     return response && withId(response, readHeader(query).id);
   }

@@ -24,7 +24,6 @@
 
 import { isNodeSuspect } from '../api/nodes/node-state.ts';
 import { must } from '../base/assert.ts';
-import { toHex } from '../base/bytes.ts';
 import { defineLimit } from '../base/limits.ts';
 import { equalJson } from '../api/formats/json.ts';
 import type { FencingToken } from '../api/meta/fencing-token.ts';
@@ -113,7 +112,7 @@ export class Scheduler {
     this.#options = options;
     // A candidate that does not lead exports the metrics too.
     platform.metrics?.group(SchedulerMetrics);
-    const incarnation = toHex(platform.random.bytes(4));
+    const incarnation = platform.random.bytes(4).toHex();
     this.#identity = `${options.identity}_${incarnation}`;
   }
 

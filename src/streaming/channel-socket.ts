@@ -1,4 +1,4 @@
-import { decodeBase64, encodeBase64 } from '../base/base64.ts';
+import { decodeBase64 } from '../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream } from '../platform/streams.ts';
 import { invalidPayload, WebSocket, type WebSocketEvents } from './web-socket.ts';
@@ -37,7 +37,7 @@ export class ChannelSocket {
   /** Sends a message. Returns false if the caller should wait for `drained`. */
   send(channel: number, bytes: Uint8Array): boolean {
     return this.#isBase64
-      ? this.socket.sendText(Uint8Array.of(digitZero + channel), encodeUtf8(encodeBase64(bytes)))
+      ? this.socket.sendText(Uint8Array.of(digitZero + channel), encodeUtf8(bytes.toBase64()))
       : this.socket.send(Uint8Array.of(channel), bytes);
   }
 }

@@ -1,6 +1,5 @@
 import { sha1 } from '@noble/hashes/legacy.js';
 
-import { encodeBase64 } from '../base/base64.ts';
 import { concatBytes, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { UnreadReplies } from './unread-replies.ts';
@@ -61,7 +60,7 @@ export function webSocketHeaders(
     headers: {
       upgrade: 'websocket',
       connection: 'Upgrade',
-      'sec-websocket-accept': encodeBase64(sha1(encodeUtf8(key + acceptSuffix))),
+      'sec-websocket-accept': sha1(encodeUtf8(key + acceptSuffix)).toBase64(),
       ...(protocol !== '' && { 'sec-websocket-protocol': protocol }),
     },
   };

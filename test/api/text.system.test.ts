@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { base64Length, base64Problem } from '../../src/api/formats/base64.ts';
-import { encodeBase64 } from '../../src/base/base64.ts';
 import * as errors from '../../src/api/meta/errors.ts';
 import { fieldErrorText } from '../../src/api/validation/field-error.ts';
 import { parseManifests } from '../../src/api/manifests/manifest.ts';
@@ -112,7 +111,7 @@ describe('base64', () => {
     ['ab', 'YWI='],
     ['abc', 'YWJj'],
   ])('%s is %s', (text, encoded) => {
-    expect(encodeBase64(encodeUtf8(text))).toBe(encoded);
+    expect(encodeUtf8(text).toBase64()).toBe(encoded);
     expect(base64Problem(encoded)).toBe(-1);
     expect(base64Length(encoded)).toBe(text.length);
   });

@@ -1,14 +1,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { decodeBase64, encodeBase64 } from '../../src/base/base64.ts';
+import { decodeBase64 } from '../../src/base/base64.ts';
 
 describe('base64', () => {
-  it('encodes like Node, and decodes either alphabet with or without padding', async () => {
+  it('decodes either alphabet with or without padding', async () => {
     await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const text = Buffer.from(bytes).toString('base64');
-        expect(encodeBase64(bytes)).toBe(text);
         for (const spelled of [text, text.replace(/=+$/, ''), Buffer.from(bytes).toString('base64url')]) {
           expect(decodeBase64(spelled)).toEqual(Uint8Array.from(bytes));
         }

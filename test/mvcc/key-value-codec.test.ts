@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { emptyBytes, toHex } from '../../src/base/bytes.ts';
+import { emptyBytes } from '../../src/base/bytes.ts';
 import {
   decodeHead,
   decodeKey,
@@ -20,14 +20,14 @@ const lease = (id: bigint): LeaseId => id as LeaseId;
 describe('a record', () => {
   it('is the KeyValue message as etcd writes it, with fields in order and zeros omitted', () => {
     const record = encodeRecord('a\xff', 2, 300, 5, Uint8Array.of(0, 255), lease(1n));
-    expect(toHex(record)).toBe('0a0261ff100218ac0220052a0200ff3001');
-    expect(toHex(encodeRecord('a', 2, 2, 1, emptyBytes, lease(0n)))).toBe('0a0161100218022001');
-    expect(toHex(encodeTombstone('a'))).toBe('0a0161');
+    expect(record.toHex()).toBe('0a0261ff100218ac0220052a0200ff3001');
+    expect(encodeRecord('a', 2, 2, 1, emptyBytes, lease(0n)).toHex()).toBe('0a0161100218022001');
+    expect(encodeTombstone('a').toHex()).toBe('0a0161');
   });
 
   it('has a negative lease in ten bytes, and revisions beyond 32 bits', () => {
     const record = encodeRecord('a', 2 ** 40, 2 ** 53 - 1, 1, emptyBytes, lease(-1n));
-    expect(toHex(record).slice(-22)).toBe('30' + 'ff'.repeat(9) + '01');
+    expect(record.toHex().slice(-22)).toBe('30' + 'ff'.repeat(9) + '01');
     expect(decodeKeyValue(record, 2 ** 53 - 1)).toMatchObject({ createRevision: 2 ** 40, lease: -1n });
   });
 

@@ -1,6 +1,5 @@
 import { expiryMillis } from '../../../src/api/certificates/certificate.ts';
 import { must } from '../../../src/base/assert.ts';
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import {
   nodeCertificates,
@@ -51,7 +50,7 @@ export class SimulatedCertificates implements NodeCertificateStore {
   }
 
   save(kind: NodeCertificate, { cert }: { readonly cert: string }): void {
-    const expiry = must(expiryMillis(encodeBase64(encodeUtf8(cert))), 'the issued certificate has no expiry');
+    const expiry = must(expiryMillis(encodeUtf8(cert).toBase64()), 'the issued certificate has no expiry');
     const issuer = cert.startsWith(issuerLabel)
       ? cert.slice(issuerLabel.length, cert.indexOf('\n'))
       : undefined;

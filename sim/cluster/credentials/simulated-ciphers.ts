@@ -1,9 +1,9 @@
-import { concatBytes, encodeUtf8, equalBytes, toHex } from '../../../src/base/bytes.ts';
+import { concatBytes, encodeUtf8, equalBytes } from '../../../src/base/bytes.ts';
 import { fnv1a32 } from '../../../src/base/hash.ts';
 import type { Cipher, Ciphers } from '../../../src/platform/credentials.ts';
 
 function tagOf(key: Uint8Array, nonce: Uint8Array): Uint8Array {
-  return encodeUtf8(`<simulated cipher ${fnv1a32(toHex(key) + toHex(nonce))}>`);
+  return encodeUtf8(`<simulated cipher ${fnv1a32(key.toHex() + nonce.toHex())}>`);
 }
 
 /** Prefixes the plaintext with a tag, so that drydock needs the right key to read it, and checkers need none. */

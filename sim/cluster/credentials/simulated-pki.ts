@@ -5,7 +5,6 @@
 
 import { formatTime } from '../../../src/api/formats/time.ts';
 import { must } from '../../../src/base/assert.ts';
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { der, derValues } from '../../../src/base/der.ts';
 import { fnv1a64 } from '../../../src/base/hash.ts';
@@ -83,5 +82,5 @@ function sequence(...values: readonly Uint8Array[]): Uint8Array {
 }
 
 function pem(type: string, bytes: Uint8Array): string {
-  return `-----BEGIN ${type}-----\n${encodeBase64(bytes)}\n-----END ${type}-----\n`;
+  return `-----BEGIN ${type}-----\n${bytes.toBase64()}\n-----END ${type}-----\n`;
 }

@@ -4,7 +4,7 @@
  */
 
 import { assert, must } from '../../../src/base/assert.ts';
-import { encodeUtf8, toHex } from '../../../src/base/bytes.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { certificateBlocks } from '../../../src/base/pem.ts';
 import type { NodeTrustStore } from '../../../src/cluster/ca-rotation/node-rotation.ts';
 import {
@@ -63,7 +63,8 @@ export class SimulatedRootKeys {
     };
     save(this.stored);
     return ServerKeys.open(this.stored, {
-      generate: async () => keySetOf(differences.rootCa.value.replace('\n', `\n${toHex(random.bytes(8))}\n`)),
+      generate: async () =>
+        keySetOf(differences.rootCa.value.replace('\n', `\n${random.bytes(8).toHex()}\n`)),
       pinOf,
       keyEncryptionKeyOf: ({ authorityKey }) => ({ id: authorityKey, secret: encodeUtf8(authorityKey) }),
       openTokenKeys: async (sets) => keyRingOf(sets.map(({ tokenKey }) => tokenKey)),

@@ -1,4 +1,4 @@
-import { encodeBase64, decodeBase64 } from '../../../src/base/base64.ts';
+import { decodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { fnv1a64 } from '../../../src/base/hash.ts';
 import type { KeyRing } from '../../../src/platform/credentials.ts';
@@ -10,7 +10,7 @@ import type { KeyRing } from '../../../src/platform/credentials.ts';
 export const simulatedKeyRing: KeyRing = {
   publicKeys: [],
   async sign(claims) {
-    const payload = encodeBase64(encodeUtf8(JSON.stringify(claims)));
+    const payload = encodeUtf8(JSON.stringify(claims)).toBase64();
     return `dock.${payload}.${fnv1a64(payload)}`;
   },
   async verify(token) {

@@ -7,7 +7,6 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/js
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
@@ -121,7 +120,7 @@ function urlConfig(clientConfig: unknown, { address, ca }: WebhookServer): JsonM
   return {
     service: null,
     url: `https://${address.host}:${address.port}${textOf(mapOf(mapOf(clientConfig)['service'])['path'])}`,
-    ...(ca !== undefined && { caBundle: encodeBase64(encodeUtf8(ca)) }),
+    ...(ca !== undefined && { caBundle: encodeUtf8(ca).toBase64() }),
   };
 }
 

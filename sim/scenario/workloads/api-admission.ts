@@ -5,7 +5,6 @@
 
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
@@ -102,7 +101,7 @@ async function review({ path, body }: HttpRequest, { clock, random }: Platform):
     allowed: fault !== 'denial',
     ...(path.startsWith('/mutate') && {
       patchType: 'JSONPatch',
-      patch: encodeBase64(encodeUtf8(JSON.stringify(patch))),
+      patch: encodeUtf8(JSON.stringify(patch)).toBase64(),
     }),
   };
   return {

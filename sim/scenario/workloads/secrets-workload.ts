@@ -1,6 +1,5 @@
 import { ApiError } from '../../../src/api/meta/status.ts';
 import { must } from '../../../src/base/assert.ts';
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { secrets } from '../../../src/client/resources.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
@@ -38,7 +37,7 @@ async function useSecrets(
   while (!stopped()) {
     await clock.sleep(random.float() * 2 * pauseMillis);
     const name = `${uniqueSecretPrefix}${random.integer(count)}`;
-    const data = { value: encodeBase64(random.bytes(6)) };
+    const data = { value: random.bytes(6).toBase64() };
     try {
       const { items } = await resource.list({ namespace, fieldSelector: `metadata.name=${name}` });
       const [secret] = items;

@@ -1,6 +1,5 @@
 /** The ConfigMap, Secrets and ServiceAccount that pods depend on, and the ways in which they use them. */
 
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import {
   inTurn,
@@ -23,7 +22,7 @@ const volumeSources: readonly Fields[] = [
 
 export function configuration({ random }: ApplicationContext): Application {
   let version = 0;
-  const nextValue = (): string => encodeBase64(encodeUtf8(`version ${++version}`));
+  const nextValue = (): string => encodeUtf8(`version ${++version}`).toBase64();
   const sources = (['v1 ConfigMap', 'v1 Secret'] as const).map((type) =>
     manifest(type, { name }, { data: { a: nextValue(), b: nextValue() } }),
   );

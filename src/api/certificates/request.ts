@@ -1,5 +1,5 @@
 import { decodeBase64 } from '../../base/base64.ts';
-import { decodeUtf8, emptyBytes, toHex } from '../../base/bytes.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { derValues } from '../../base/der.ts';
 import type { DerValue } from '../../base/der.ts';
 import { ipText } from '../formats/ip.ts';
@@ -52,7 +52,7 @@ export function readRequest(bytes: Uint8Array): RequestedCertificate | undefined
     .map(({ content }) => derValues(content));
   if (names.some(([type, value]) => type === undefined || !textTags.has(value?.tag ?? 0))) return undefined;
   const named = (wanted: string): readonly string[] =>
-    names.flatMap(([type, value]) => (toHex(type!.content) === wanted ? [decodeUtf8(value!.content)] : []));
+    names.flatMap(([type, value]) => (type!.content.toHex() === wanted ? [decodeUtf8(value!.content)] : []));
   const alternatives = alternativeNames(more.find(({ tag }) => tag === attributesTag));
   const tagged = (wanted: number): readonly string[] =>
     alternatives.filter(({ tag }) => tag === wanted).map(({ content }) => decodeUtf8(content));
@@ -68,17 +68,17 @@ export function readRequest(bytes: Uint8Array): RequestedCertificate | undefined
 
 /** Formats an address of 4 or 16 bytes. */
 function addressText(bytes: Uint8Array): string {
-  return ipText({ family: bytes.length === 4 ? 'IPv4' : 'IPv6', value: BigInt(`0x0${toHex(bytes)}`) });
+  return ipText({ family: bytes.length === 4 ? 'IPv4' : 'IPv6', value: BigInt(`0x0${bytes.toHex()}`) });
 }
 
 function alternativeNames(attributes: DerValue | undefined): readonly DerValue[] {
   return derValues(attributes?.content)
     .map(({ content }) => derValues(content))
-    .filter(([type]) => toHex(type?.content ?? emptyBytes) === extensionRequest)
+    .filter(([type]) => (type?.content ?? emptyBytes).toHex() === extensionRequest)
     .flatMap(([, values]) => derValues(values?.content))
     .flatMap(({ content }) => derValues(content))
     .map(({ content }) => derValues(content))
-    .filter(([type]) => toHex(type?.content ?? emptyBytes) === subjectAlternativeName)
+    .filter(([type]) => (type?.content ?? emptyBytes).toHex() === subjectAlternativeName)
     .flatMap((extension) => derValues(extension.find(({ tag }) => tag === octetStringTag)?.content))
     .flatMap(({ content }) => derValues(content));
 }

@@ -1,4 +1,4 @@
-import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
+import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { dictionary } from '../../base/dictionary.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
@@ -36,7 +36,7 @@ export const secrets: Resource = define('v1', 'secrets', {
     const { stringData, ...rest } = object;
     const texts = Object.entries(mapOf(stringData)).map(([key, text]) => [
       key,
-      encodeBase64(encodeUtf8(textOf(text))),
+      encodeUtf8(textOf(text)).toBase64(),
     ]);
     return withParts(rest, {
       type: textOf(object['type']) || 'Opaque',

@@ -1,6 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
-import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
 import { compareVersions } from '../custom/version-order.ts';
@@ -117,7 +116,7 @@ function storageVersion(resource: ServedResource, resources: readonly ServedReso
   );
   const { group, version, kind } = stored ?? resource;
   const hash = sha256(encodeUtf8(`${group}/${resource.storageVersion ?? version}/${kind}`)).subarray(0, 8);
-  return { storageVersionHash: encodeBase64(hash) };
+  return { storageVersionHash: hash.toBase64() };
 }
 
 function aggregated(resource: ServedResource): Json {

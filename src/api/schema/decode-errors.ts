@@ -1,4 +1,4 @@
-import { decodeUtf8, toHex } from '../../base/bytes.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
 import { badRequest, invalid } from '../meta/errors.ts';
 import { mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
@@ -96,7 +96,7 @@ function summaryOf(bytes: Uint8Array): string {
   if (bytes.length === 0) return '<empty>';
   const start = bytes.subarray(0, shownBytes);
   const isJson = bytes[0] === 0x7b;
-  const shown = isJson ? decodeUtf8(start) : toHex(start);
+  const shown = isJson ? decodeUtf8(start) : start.toHex();
   return bytes.length > shownBytes ? `${shown} ...` : shown;
 }
 

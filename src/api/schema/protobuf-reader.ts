@@ -1,4 +1,3 @@
-import { encodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import { setOwn } from '../formats/json.ts';
@@ -177,7 +176,7 @@ function readScalar(type: ScalarType, reader: ProtoReader, depth: number): unkno
     case 'string':
       return reader.string();
     case 'bytes':
-      return encodeBase64(reader.bytes());
+      return reader.bytes().toBase64();
     case 'bool':
       return reader.bool();
     case 'int32':

@@ -1,7 +1,6 @@
 import { sha512 } from '@noble/hashes/sha2.js';
 
 import type { JsonMap } from '../../api/formats/json.ts';
-import { toHex } from '../../base/bytes.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import { jsonFor } from '../serialization/negotiation.ts';
@@ -23,7 +22,7 @@ export class Document {
 
   /** The SHA-512 of the encoded document, in upper-case hex. */
   get hash(): string {
-    return (this.#hash ??= toHex(sha512(this.bytes)).toUpperCase());
+    return (this.#hash ??= sha512(this.bytes).toHex().toUpperCase());
   }
 
   /** Responds with the document as JSON, indented if the client requests that. */

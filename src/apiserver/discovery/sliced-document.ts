@@ -2,7 +2,6 @@ import { sha256, sha512 } from '@noble/hashes/sha2.js';
 
 import type { ServedResource } from '../../api/meta/resource.ts';
 import type { Encoding, Outline, Part, Section } from '../../api/openapi/outline.ts';
-import { toHex } from '../../base/bytes.ts';
 import type { Sliced } from '../../base/sliced.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import type { StepRunner } from '../../platform/step-pacer.ts';
@@ -71,7 +70,7 @@ export class SlicedDocument {
     const { start, middle, end } = this.#encoding.envelope(lengths);
     const length = start.length + lengths.paths + middle.length + lengths.schemas + end.length;
     const version: DocumentVersion = {
-      hash: toHex(hash.update(start).digest()).toUpperCase(),
+      hash: hash.update(start).digest().toHex().toUpperCase(),
       respond: (headers, runStep) => ({
         status: 200,
         headers: { 'content-type': this.#encoding.contentType, 'content-length': String(length), ...headers },

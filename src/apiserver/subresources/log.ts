@@ -1,5 +1,4 @@
 import type { Pod } from '../../api/types/pod.ts';
-import { encodeBase64 } from '../../base/base64.ts';
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { bodyInWebSocket } from '../../streaming/body-socket.ts';
 import { webSocketHeaders } from '../../streaming/web-socket.ts';
@@ -28,8 +27,6 @@ export const log: SubresourceHandler = async (call) => {
   const { body } = await kubelets.requestExpecting(node, request, 200, { signal });
   if (socket === undefined) return { status: 200, headers: { 'content-type': 'text/plain' }, body };
   return bodyInWebSocket(socket.headers, body, (client, chunk) =>
-    socket.protocol === base64Protocol
-      ? client.sendText(encodeUtf8(encodeBase64(chunk)))
-      : client.send(chunk),
+    socket.protocol === base64Protocol ? client.sendText(encodeUtf8(chunk.toBase64())) : client.send(chunk),
   );
 };

@@ -6,7 +6,7 @@ import { httpsUrl } from '../address.ts';
 import type { Store } from '../../mvcc/store.ts';
 import { prefixEnd } from '../../mvcc/types.ts';
 import { serverConfigFile, storeDirectory } from './replace-data.ts';
-import { encodeUtf8, toHex } from '../../base/bytes.ts';
+import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Backends } from '../../mvcc/backend.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ServerSettings } from '../settings.ts';
@@ -42,7 +42,7 @@ export async function writeNewStore(
   const { name } = server;
   const members = server.members.filter((member) => member.name === name);
   // A new cluster token gives a new cluster ID, so that no server can rejoin with its old data.
-  const config = { ...rest, clusterToken: toHex(platform.random.bytes(16)), members };
+  const config = { ...rest, clusterToken: platform.random.bytes(16).toHex(), members };
   const edit = (store: Store): void => {
     source.edit?.(store);
     // Otherwise the former servers would stay endpoints of the `kubernetes` Service until their leases expire.

@@ -1,7 +1,6 @@
 /** The ConfigMaps from which joining hosts, clients of kubelets and aggregated API servers take their CAs. */
 
 import { isApiError } from '../../api/meta/status.ts';
-import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { configMaps } from '../../client/resources.ts';
 import { previousPinsKey } from '../join/discovery.ts';
@@ -28,7 +27,7 @@ export async function publishCas({ client, keys }: RotationContext): Promise<voi
   const bundle = caBundleOf(keys.current);
   const { kubeletServing, frontProxy } = keys.adapters.readDerivedCas();
   await update('kube-public', 'cluster-info', ({ kubeconfig = '' }) => ({
-    kubeconfig: kubeconfig.replace(/(?<=certificate-authority-data: )\S+/, encodeBase64(encodeUtf8(bundle))),
+    kubeconfig: kubeconfig.replace(/(?<=certificate-authority-data: )\S+/, encodeUtf8(bundle).toBase64()),
     [previousPinsKey]: keySetsOf(keys.current)
       .slice(1)
       .map(({ ca }) => keys.adapters.pinOf(ca))

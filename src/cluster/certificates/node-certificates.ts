@@ -1,6 +1,6 @@
 /** Obtains a node's certificates through CertificateSigningRequests. */
 
-import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
+import { decodeBase64 } from '../../base/base64.ts';
 import { must } from '../../base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -82,7 +82,7 @@ export async function obtainCertificate(
     apiVersion: 'certificates.k8s.io/v1',
     kind: 'CertificateSigningRequest',
     metadata: { generateName: 'node-csr-', ...(annotationsFor && { annotations: annotationsFor(request) }) },
-    spec: { request: encodeBase64(encodeUtf8(request)), ...kinds[kind] },
+    spec: { request: encodeUtf8(request).toBase64(), ...kinds[kind] },
   });
   const deadlineMillis = clock.monotonicMillis() + signingTimeoutMillis;
   for (;;) {

@@ -14,7 +14,7 @@
  */
 
 import type { EncryptionKey } from '../../apiserver/encryption/transformer.ts';
-import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
+import { decodeBase64 } from '../../base/base64.ts';
 import { concatBytes, decodeUtf8, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { Ciphers } from '../../platform/credentials.ts';
@@ -121,7 +121,7 @@ export class KeyWrapper {
       secret ?? random.bytes(secretBytes),
       encodeUtf8(name),
     );
-    return encodeBase64(concatBytes([nonce, sealed]));
+    return concatBytes([nonce, sealed]).toBase64();
   }
 
   /** Returns undefined if the keys were wrapped with another key encryption key. */

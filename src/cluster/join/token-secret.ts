@@ -6,7 +6,6 @@ import {
 } from '../../api/tokens/bootstrap-token.ts';
 import type { Secret } from '../../api/types/core.ts';
 import type { NewObject } from '../../api/types/meta.ts';
-import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { serverJoinersGroup, type JoinToken } from './join-token.ts';
 
@@ -34,7 +33,7 @@ export function joinTokenSecret(
     metadata: { name: bootstrapTokenPrefix + token.id, namespace: bootstrapTokenNamespace },
     type: bootstrapTokenType,
     data: Object.fromEntries(
-      Object.entries(fields).map(([key, value]) => [key, encodeBase64(encodeUtf8(value))]),
+      Object.entries(fields).map(([key, value]) => [key, encodeUtf8(value).toBase64()]),
     ),
   };
 }

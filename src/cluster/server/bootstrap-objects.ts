@@ -7,7 +7,6 @@ import { joinPath } from '../join/join-service.ts';
 import { httpsUrl } from '../address.ts';
 import { serverJoinersGroup } from '../join/join-token.ts';
 import type { ServerSettings } from '../settings.ts';
-import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { nodeTrustPath } from '../ca-rotation/rotation-api.ts';
 import { pendingAnnotation } from './privileged-namespaces.ts';
@@ -144,7 +143,7 @@ function clusterInfo(
   const of = (resource: string): BootstrapObject['place'] => ({ ...rbac, resource });
   const cluster = {
     server: httpsUrl(apiListen),
-    'certificate-authority-data': encodeBase64(encodeUtf8(ca)),
+    'certificate-authority-data': encodeUtf8(ca).toBase64(),
   };
   const kubeconfig = formatYaml({ apiVersion: 'v1', kind: 'Config', clusters: [{ name: '', cluster }] });
   return [

@@ -1,6 +1,5 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import type { CertificateSigningRequest } from '../../api/types/certificates.ts';
-import { encodeBase64 } from '../../base/base64.ts';
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
 import { backdateMillis, type SigningOptions } from '../../platform/credentials.ts';
@@ -80,7 +79,7 @@ function withOutcome(
 ): CertificateSigningRequest {
   const { status = {} } = request;
   if (signed !== undefined)
-    return { ...request, status: { ...status, certificate: encodeBase64(encodeUtf8(signed)) } };
+    return { ...request, status: { ...status, certificate: encodeUtf8(signed).toBase64() } };
   const failure = {
     type: 'Failed',
     status: 'True',

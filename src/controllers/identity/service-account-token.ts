@@ -2,7 +2,7 @@ import { equalJson } from '../../api/formats/json.ts';
 import { secretTokenClaim, secretTokenIssuer, secretTokenType } from '../../api/tokens/secret-token.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { Secret, ServiceAccount } from '../../api/types/core.ts';
-import { encodeBase64, decodeBase64 } from '../../base/base64.ts';
+import { decodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8, decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { keyOf } from '../../client/informer.ts';
@@ -94,5 +94,5 @@ function claimsOf(
 }
 
 function encodeSecretValue(text: string): string {
-  return encodeBase64(encodeUtf8(text));
+  return encodeUtf8(text).toBase64();
 }

@@ -1,6 +1,5 @@
 /** Implements etcd's `--force-new-cluster`: a stopped member becomes the only one, with everything in its log. */
 
-import { toHex } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { decodeConfChange } from '../../raft/conf-change.ts';
 import { emptyConfState } from '../../raft/storage.ts';
@@ -65,7 +64,7 @@ export async function forceNewCluster(
   // A sole member that restarts with the flag stays the same cluster.
   if (others.length > 0) {
     const next = {
-      id: toHex(platform.random.bytes(8)),
+      id: platform.random.bytes(8).toHex(),
       predecessors: [claim.id],
       formerPeers: addressesOf(others),
       removed: others.map(({ id }) => id),

@@ -1,4 +1,3 @@
-import { toHex } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { inMicrotask } from '../../base/microtask.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -81,7 +80,7 @@ export class RaftDriver {
     this.progress = new DiskProgress(context, this.node);
     const nonce = platform.random.bytes(6);
     this.incarnation = nonce.reduce((value, byte) => value * 256 + byte, 0) % incarnationMax;
-    this.idPrefix = `${id}-${toHex(nonce)}`;
+    this.idPrefix = `${id}-${nonce.toHex()}`;
     this.proposals = new Proposals(platform.clock, options.requestTimeoutMillis, metrics.proposalsFailed);
     this.#batcher = new ProposalBatcher(platform.clock, () => this.drive());
     this.disk = new DiskQueue({

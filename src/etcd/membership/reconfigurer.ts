@@ -1,5 +1,4 @@
 import { must } from '../../base/assert.ts';
-import { toHex } from '../../base/bytes.ts';
 import type { ConfChange, MemberId } from '../../raft/types.ts';
 import { joiningMemberId } from './cluster.ts';
 import { withCheckedVoters } from './conf-changes.ts';
@@ -47,7 +46,7 @@ export class Reconfigurer {
     const check: QuorumCheck = (health) => checkAddition(health, !learner);
     this.#check(check);
     await member.linearizableRead();
-    const id = joiningMemberId(peerUrls, toHex(member.platform.random.bytes(8)));
+    const id = joiningMemberId(peerUrls, member.platform.random.bytes(8).toHex());
     const change = addMember(id, { peerUrls, learner, user });
     const checked = membership().check(change);
     if (!checked.ok) throw fromMembershipError(checked.error);

@@ -1,5 +1,5 @@
 import { must } from '../../base/assert.ts';
-import { decodeBase64, encodeBase64, unwrapBase64 } from '../../base/base64.ts';
+import { decodeBase64, unwrapBase64 } from '../../base/base64.ts';
 import { enumOf, type Field, messageOf, type MessageType, propertyOf } from '../../grpc/message-type.ts';
 import { JsonError, type JsonNode } from './json-reader.ts';
 
@@ -42,7 +42,7 @@ function oneToJson(field: Field, value: unknown): unknown {
   }
   switch (field.type) {
     case 'bytes':
-      return encodeBase64(value as Uint8Array);
+      return (value as Uint8Array).toBase64();
     case 'int64':
     case 'uint64':
     case 'int64Id':

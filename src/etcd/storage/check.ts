@@ -1,5 +1,4 @@
 import { AssertionError } from '../../base/assert.ts';
-import { toHex } from '../../base/bytes.ts';
 import type { Backend, Backends } from '../../mvcc/backend.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -337,7 +336,7 @@ function hashKvOf(store: StateMachine['store']): string {
   while (run.value.step(hashStep));
   const { hash } = run.value;
   run.value.close();
-  return toHex([hash >>> 24, (hash >>> 16) & 0xff, (hash >>> 8) & 0xff, hash & 0xff]);
+  return Uint8Array.of(hash >>> 24, (hash >>> 16) & 0xff, (hash >>> 8) & 0xff, hash & 0xff).toHex();
 }
 
 /** Returns the message of a storage error. Rethrows any other error, which does not indicate damage. */

@@ -77,8 +77,8 @@ function parseRule(line: string): Rule {
   const source = pattern.replaceAll(tokenPattern, (token, offset: number) => {
     if (token.startsWith('**')) return isSuffix || offset + token.length === pattern.length ? '.*' : '(.*/)?';
     if (token === '[' || token === '\\') throw new SyntaxError(`incomplete ${token}`);
-    if (token.startsWith('[')) return token.replaceAll(/\\(.)/gsu, (_, one: string) => literalOf(one));
-    return wildcards[token] ?? literalOf(token.replace(/^\\/, ''));
+    if (token.startsWith('[')) return token.replaceAll(/\\(.)/gsu, (_, one: string) => RegExp.escape(one));
+    return wildcards[token] ?? RegExp.escape(token.replace(/^\\/, ''));
   });
   return { isException, expression: new RegExp(`^${source}(/|$)`, 'su'), head, isLiteral: head === pattern };
 }

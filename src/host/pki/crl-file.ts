@@ -1,4 +1,3 @@
-import { toHex } from '../../base/bytes.ts';
 import { derValues } from '../../base/der.ts';
 import type { Reloadable } from '../../base/reloadable.ts';
 import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
@@ -51,5 +50,5 @@ function serialsIn(list: Uint8Array): readonly string[] {
 
 /** Formats a DER INTEGER in hex. Some CAs issue negative serial numbers. */
 function serialOf(bytes: Uint8Array): string {
-  return BigInt.asIntN(bytes.length * 8, BigInt(`0x${toHex(bytes)}`)).toString(16);
+  return BigInt.asIntN(bytes.length * 8, BigInt(`0x${bytes.toHex()}`)).toString(16);
 }

@@ -1,5 +1,5 @@
 import { mapOf } from '../../api/formats/json.ts';
-import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
+import { decodeBase64 } from '../../base/base64.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { PluginError } from '../plugins/plugin-client.ts';
@@ -75,7 +75,7 @@ export class Assignments {
     return this.#writes.run(async () => {
       const items = this.of(uid).map((each) => ({
         ...each,
-        allocation: encodeBase64(ContainerAllocateResponse.encode(each.allocation)),
+        allocation: ContainerAllocateResponse.encode(each.allocation).toBase64(),
       }));
       if (items.length > 0) await writeRecord(this.#platform.disk, this.#directory, uid + suffix, items);
     });

@@ -1,5 +1,5 @@
 import { must } from '../../base/assert.ts';
-import { decodeUtf8, encodeUtf8, toHex } from '../../base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
@@ -298,7 +298,7 @@ export class EmbeddedRuntime implements Runtime {
     const { logRoot } = this.#options;
     const container: ContainerRecord = {
       // Log shippers parse a link's name only if the ID in it has 64 digits.
-      id: toHex(this.#platform.random.bytes(logRoot === undefined ? 16 : 32)),
+      id: this.#platform.random.bytes(logRoot === undefined ? 16 : 32).toHex(),
       sandboxId,
       name: config.name,
       attempt: config.attempt,

@@ -1,4 +1,3 @@
-import { toHex } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 import type { Mount } from '../runtime/runtime.ts';
@@ -33,7 +32,7 @@ export class SubPathPins {
       if (file.type === 'link') throw new VolumeError(`${subject} was replaced with a symbolic link`);
       if (!mayMount) return { ...mount, identity: file.identity };
       await disk.makeDirectory(this.#directory);
-      const path = `${await files.resolve(this.#directory)}/${toHex(random.bytes(8))}`;
+      const path = `${await files.resolve(this.#directory)}/${random.bytes(8).toHex()}`;
       const mountPoint = { path, isDirectory: file.type === 'directory' };
       if (mountPoint.isDirectory) await disk.makeDirectory(path);
       else await (await disk.open(path, 'create')).close();

@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 
-import { encodeBase64 } from '../../../src/base/base64.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { FieldType, ScalarType, Struct } from '../../../src/api/schema/schema.ts';
 
@@ -64,7 +63,7 @@ function arbitraryScalar({ scalar, values }: ScalarType): fc.Arbitrary<unknown> 
     case 'float64':
       return fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0);
     case 'bytes':
-      return fc.uint8Array().map(encodeBase64);
+      return fc.uint8Array().map((bytes) => bytes.toBase64());
     case 'Quantity':
       return fc
         .tuple(fc.integer({ min: 0, max: 1e9 }), fc.constantFrom('', 'm', 'k', 'M', 'Ki', 'Gi', 'e3', '.5'))

@@ -10,7 +10,7 @@ export function isIgnoreRule(text: string): boolean {
 
 /** Returns a pattern in which `*` matches what the regular expression `wildcard` does. */
 export function globPattern(glob: string, wildcard: string, flags?: string): RegExp {
-  const parts = glob.split('*').map((part) => part.replaceAll(/[^\w-]/g, '\\$&'));
+  const parts = glob.split('*').map(RegExp.escape);
   return new RegExp(`^${parts.join(wildcard)}$`, flags);
 }
 

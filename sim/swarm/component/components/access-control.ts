@@ -1,4 +1,3 @@
-import { encodeBase64 } from '../../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../../src/base/bytes.ts';
 import { secretTokenClaim, secretTokenType } from '../../../../src/api/tokens/secret-token.ts';
 import {
@@ -23,7 +22,7 @@ const rules = defineRules('access-control', {
   'checks-current-policy': "A policy's warnings name exactly its expressions that do not fit a matched kind.",
 });
 
-const encode = (text = ''): string => encodeBase64(encodeUtf8(text));
+const encode = (text = ''): string => encodeUtf8(text).toBase64();
 const expressions = ['object.immutable == true', 'object.typo == true'];
 const schema = {
   type: 'object',

@@ -1,4 +1,3 @@
-import { encodeBase64 } from '../../../../src/base/base64.ts';
 import { listOf, mapOf } from '../../../../src/api/formats/json.ts';
 import { type AuditMode, auditModes } from '../../../../src/apiserver/audit/audit-mode.ts';
 import { AuditWebhook } from '../../../../src/apiserver/audit/audit-webhook.ts';
@@ -36,7 +35,7 @@ const configuration = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'Authent
 const targets = ['issuer', 'tokens', 'access'] as const;
 
 const tokenOf = (claims: object): string =>
-  `.${encodeBase64(encodeUtf8(JSON.stringify({ iss: issuer, aud: 'api', exp: 1e11, ...claims })))}.`;
+  `.${encodeUtf8(JSON.stringify({ iss: issuer, aud: 'api', exp: 1e11, ...claims })).toBase64()}.`;
 const webhookOf = (host: string) =>
   ({
     url: `https://${host}/`,

@@ -1,6 +1,5 @@
 import type { CertificateSigningRequest } from '../../../../src/api/types/certificates.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
-import { encodeBase64 } from '../../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../../src/base/bytes.ts';
 import { keyOf } from '../../../../src/client/informer.ts';
 import { certificateSigningRequests as requests, nodes } from '../../../../src/client/resources.ts';
@@ -150,7 +149,7 @@ function isRight(
 
 async function submitRequest(api: ApiModel, kind: string): Promise<void> {
   const { signerName, username, usage, ...subject } = { ...joining, ...kinds[kind] };
-  const request = encodeBase64(encodeUtf8((await createSimulatedRequest(subject)).request));
+  const request = encodeUtf8((await createSimulatedRequest(subject)).request).toBase64();
   const spec = {
     request,
     signerName,

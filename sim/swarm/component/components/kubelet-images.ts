@@ -1,5 +1,4 @@
 import type { Pod } from '../../../../src/api/types/pod.ts';
-import { encodeBase64 } from '../../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../../src/base/bytes.ts';
 import { secrets, serviceAccounts } from '../../../../src/client/resources.ts';
 import {
@@ -62,7 +61,7 @@ export const kubeletImagesComponent: Component<void> = {
     const { api } = run;
     const machine = new Machine(run);
     const random = run.world.random.stream('provider');
-    const data = { '.dockerconfigjson': encodeBase64(encodeUtf8(JSON.stringify({ auths }))) };
+    const data = { '.dockerconfigjson': encodeUtf8(JSON.stringify({ auths })).toBase64() };
     api.put(secrets, { metadata: { name: 'puller' }, data });
     api.put(secrets, { metadata: { name: 'invalid' }, data: { '.dockerconfigjson': 'ew==' } });
     api.put(serviceAccounts, { metadata: { name: 'puller', annotations: { role: 'puller' } } });

@@ -2,7 +2,6 @@ import { listOf, mapOf, textOf } from '../../../../src/api/formats/json.ts';
 import { allContainers } from '../../../../src/api/pods/all-containers.ts';
 import { isPodActive } from '../../../../src/api/pods/state.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
-import { encodeBase64 } from '../../../../src/base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../../src/base/bytes.ts';
 import {
   configMaps,
@@ -216,13 +215,13 @@ function* fileProblems(machine: Machine, snapshot: Snapshot): Iterable<string> {
           ? mapOf(binaryData)[key]
           : secret
             ? value
-            : encodeBase64(encodeUtf8(textOf(value)));
+            : encodeUtf8(textOf(value)).toBase64();
       };
       const files = new Map<unknown, unknown>();
       for (const { key, path } of source && !immutable ? listOf(items).map(mapOf) : [])
         files.set(path, base64Of(textOf(key)) ?? files.get(path));
       for (const [path, expected] of files) {
-        const actual = read(`${root}/${path}`, encodeBase64);
+        const actual = read(`${root}/${path}`, (bytes) => bytes.toBase64());
         if (actual === expected || path === token || (expected === undefined && sources.length > 1)) continue;
         const keys = listOf(items)
           .map(mapOf)

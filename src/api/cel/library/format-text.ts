@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import { dictionary } from '../../../base/dictionary.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { spendOn } from '../effort.ts';
@@ -60,9 +60,9 @@ function formatOne(value: Value, verb: string, precision: number): string {
     case 'X': {
       const text =
         typeof value === 'string'
-          ? toHex(encodeUtf8(value))
+          ? encodeUtf8(value).toHex()
           : value instanceof Uint8Array
-            ? toHex(value)
+            ? value.toHex()
             : based(value, 16, verb);
       return verb === 'X' ? text.toUpperCase() : text;
     }

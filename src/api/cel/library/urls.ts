@@ -1,4 +1,4 @@
-import { encodeUtf8, toHex } from '../../../base/bytes.ts';
+import { encodeUtf8 } from '../../../base/bytes.ts';
 import { equalJson } from '../../formats/json.ts';
 import { parseUrl } from '../../formats/url.ts';
 import type { UrlParts } from '../../formats/url.ts';
@@ -58,7 +58,7 @@ function urlOf(text: string): Url {
 /** Percent-encodes the characters that are not allowed in a path. */
 function escapePath(path: string): string {
   return path.replaceAll(/[^-\w.~!$&'()*+,;=:@/%]+/gu, (part) =>
-    toHex(encodeUtf8(part)).toUpperCase().replaceAll(/../g, '%$&'),
+    encodeUtf8(part).toHex().toUpperCase().replaceAll(/../g, '%$&'),
   );
 }
 

@@ -2,7 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 
 import { serviceUnavailable, unauthorized } from '../../../api/meta/errors.ts';
 import { ApiError } from '../../../api/meta/status.ts';
-import { encodeUtf8, toHex } from '../../../base/bytes.ts';
+import { encodeUtf8 } from '../../../base/bytes.ts';
 import { defineLimit } from '../../../base/limits.ts';
 import { EtcdError } from '../../../etcd/errors.ts';
 import { revokedMessage, type CredentialGate } from '../../../platform/credential-gate.ts';
@@ -113,5 +113,5 @@ export class BearerTokens implements Authenticator {
 
 /** Returns a cache key that does not contain the token itself. */
 export function tokenKey(token: string, audiences: readonly string[] | undefined): string {
-  return `${toHex(sha256(encodeUtf8(token)))} ${JSON.stringify(audiences ?? null)}`;
+  return `${sha256(encodeUtf8(token)).toHex()} ${JSON.stringify(audiences ?? null)}`;
 }

@@ -1,7 +1,6 @@
 /** Copies blobs to disk. An interrupted copy stays as `NAME.draft`, and the next attempt continues it. */
 import { sha256, sha512 } from '@noble/hashes/sha2.js';
 
-import { toHex } from '../../../base/bytes.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -40,18 +39,18 @@ const draftSuffix = '.draft';
 const draftsMax = 8;
 
 export function digestOf(bytes: Uint8Array): string {
-  return `sha256:${toHex(sha256(bytes))}`;
+  return `sha256:${sha256(bytes).toHex()}`;
 }
 
 export async function digestOfChunks(chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const hash = sha256.create();
   for await (const chunk of chunks) hash.update(chunk);
-  return `sha256:${toHex(hash.digest())}`;
+  return `sha256:${hash.digest().toHex()}`;
 }
 
 /** Throws a RuntimeError unless a document of the image `name` has the digest `expected`. */
 export function requireDigest(expected: string, bytes: Uint8Array, name: string): void {
-  const found = expected.startsWith('sha512:') ? `sha512:${toHex(sha512(bytes))}` : digestOf(bytes);
+  const found = expected.startsWith('sha512:') ? `sha512:${sha512(bytes).toHex()}` : digestOf(bytes);
   if (found !== expected)
     throw new RuntimeError(
       'ImagePull',
@@ -143,7 +142,7 @@ async function completeDraft(
   } finally {
     await file.close();
   }
-  const found = `${algorithm}:${toHex(hash.digest())}`;
+  const found = `${algorithm}:${hash.digest().toHex()}`;
   return found === digest ? undefined : `expected digest ${digest}, got ${found}`;
 }
 

@@ -6,7 +6,6 @@
  * as mknod and setxattr.
  */
 
-import { toHex } from '../../../base/bytes.ts';
 import { byteStringOf } from '../../../base/protobuf.ts';
 import { parentOf } from '../../../platform/durable-directory.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -71,7 +70,7 @@ export async function unpackLayer(
   const { disk, random, tools } = unpacker;
   await tools.removeTree(draftOf(layer));
   // The programs that a killed process has started may still write to their paths, so each attempt has its own.
-  const draft = `${draftOf(layer)}/${toHex(random.bytes(4))}`;
+  const draft = `${draftOf(layer)}/${random.bytes(4).toHex()}`;
   await disk.makeDirectory(`${draft}/root`);
   try {
     const archive = await decompress(unpacker, blob, `${draft}/layer.tar`);

@@ -1,6 +1,5 @@
 /** Responds to a registry's WWW-Authenticate challenge (the token authentication of Docker's registry). */
 import { mapOf, textOf } from '../../../api/formats/json.ts';
-import { encodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import type { RegistryCredentials } from '../runtime.ts';
 import { isLoopbackRegistry } from './registries.ts';
@@ -19,7 +18,7 @@ export async function logIn(
 ): Promise<string | undefined> {
   if (registryToken !== undefined) return `Bearer ${registryToken}`;
   const basic =
-    username === undefined ? undefined : `Basic ${encodeBase64(encodeUtf8(`${username}:${password}`))}`;
+    username === undefined ? undefined : `Basic ${encodeUtf8(`${username}:${password}`).toBase64()}`;
   const challenge = bearerChallenge(rejection.headers['www-authenticate'] ?? '');
   const realm = challenge.get('realm');
   if (realm === undefined) return basic;

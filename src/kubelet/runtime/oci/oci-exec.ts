@@ -1,5 +1,4 @@
 import { must } from '../../../base/assert.ts';
-import { toHex } from '../../../base/bytes.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, ExitStatus, Signal } from '../../../platform/processes.ts';
@@ -49,7 +48,7 @@ export async function execInContainer(
   const { containment, disk, processes, random } = platform;
   const { container, toolPath, prctl } = target;
   const { command, terminal, output, interactive } = options;
-  const files = `${container.stateDirectory}/exec-${toHex(random.bytes(8))}`;
+  const files = `${container.stateDirectory}/exec-${random.bytes(8).toHex()}`;
   const removeFiles = () =>
     Promise.all(['json', 'pid', 'log'].map((type) => removeIfExists(disk, `${files}.${type}`)));
   const { prefix, flags } = supervision(prctl, terminal, `${files}.pid`);

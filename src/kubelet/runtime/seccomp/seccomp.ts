@@ -11,7 +11,7 @@
  */
 
 import { must } from '../../../base/assert.ts';
-import { decodeUtf8, toHex } from '../../../base/bytes.ts';
+import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readFileIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
@@ -94,7 +94,7 @@ export class Seccomp {
     const profile = await this.profileFor(security);
     if (profile === undefined) return undefined;
     return {
-      program: toHex(compileFilter(profile, this.#architecture)),
+      program: compileFilter(profile, this.#architecture).toHex(),
       prctl: must(this.#architecture.callNumbers.get('prctl')),
     };
   }

@@ -1,6 +1,5 @@
 import { createPublicKey, verify } from 'node:crypto';
 
-import { toHex } from '../../../base/bytes.ts';
 import { derValues } from '../../../base/der.ts';
 import type { CheckCertificateRequest } from '../../credentials.ts';
 
@@ -31,7 +30,7 @@ export const checkCertificateRequest: CheckCertificateRequest = (request) => {
   if (info === undefined || signature === undefined || publicKey === undefined || identifier === undefined) {
     return malformed;
   }
-  const hash = hashes[toHex(identifier.content)];
+  const hash = hashes[identifier.content.toHex()];
   if (hash === undefined) return 'x509: cannot verify signature: algorithm unimplemented';
   try {
     const key = createPublicKey({ key: Buffer.from(publicKey.whole), format: 'der', type: 'spki' });

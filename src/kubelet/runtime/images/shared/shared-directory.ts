@@ -14,7 +14,6 @@
  * - S4: Layers, configs and lists appear and disappear by a rename, so a crash leaves only unreferenced files.
  */
 
-import { toHex } from '../../../../base/bytes.ts';
 import { DiskError } from '../../../../platform/errors.ts';
 import type { Platform } from '../../../../platform/platform.ts';
 import { listIfExists, removeIfExists } from '../../files.ts';
@@ -68,7 +67,7 @@ export class SharedDirectory {
 
   /** Returns a new path in `scratch/`. */
   createScratchPath(): string {
-    return `${this.path}/scratch/${toHex(this.#platform.random.bytes(8))}`;
+    return `${this.path}/scratch/${this.#platform.random.bytes(8).toHex()}`;
   }
 
   /** Returns the directories of the clusters' lists. */
