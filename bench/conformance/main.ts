@@ -43,35 +43,31 @@ async function runSuite(options: ConformanceOptions): Promise<void> {
   };
 
   // The router gives each host a default route, as real hosts have.
-  const hosts = await TestHosts.create(nodeCount, { behindRouter: [] });
-  try {
-    const first = hosts.all[0]!;
-    for (const path of [suite, kubectl, output]) {
-      if ((await first.run('test', ['-e', path])).code === 0) continue;
-      throw new UserError(
-        `test hosts cannot access ${path}: move it out of /var/lib, /var/log, /run and /dev/shm`,
-      );
-    }
-    process.stdout.write(`Starting three nodes. Logs and reports are in ${output}\n`);
-    await startCluster(hosts.all, options, openLog);
-    const log = openLog('suite');
-    const command = suiteCommand(options, adminKubeconfig);
-    const exitCode = await runUntilStalled(
-      first,
-      command,
-      parseDurationMillis(options.stallTimeout)!,
-      (text) => {
-        log(text);
-        process.stdout.write(text);
-      },
+  await using hosts = await TestHosts.create(nodeCount, { behindRouter: [] });
+  const first = hosts.all[0]!;
+  for (const path of [suite, kubectl, output]) {
+    if ((await first.run('test', ['-e', path])).code === 0) continue;
+    throw new UserError(
+      `test hosts cannot access ${path}: move it out of /var/lib, /var/log, /run and /dev/shm`,
     );
-    const { text, succeeded } = summarizeReport(report, exitCode);
-    process.stdout.write(`\n${text}\n`);
-    process.exitCode = succeeded ? 0 : 1;
-    if (options.keep === true) await keepCluster(first, kubectl);
-  } finally {
-    await hosts.close();
   }
+  process.stdout.write(`Starting three nodes. Logs and reports are in ${output}\n`);
+  await startCluster(hosts.all, options, openLog);
+  const log = openLog('suite');
+  const command = suiteCommand(options, adminKubeconfig);
+  const exitCode = await runUntilStalled(
+    first,
+    command,
+    parseDurationMillis(options.stallTimeout)!,
+    (text) => {
+      log(text);
+      process.stdout.write(text);
+    },
+  );
+  const { text, succeeded } = summarizeReport(report, exitCode);
+  process.stdout.write(`\n${text}\n`);
+  process.exitCode = succeeded ? 0 : 1;
+  if (options.keep === true) await keepCluster(first, kubectl);
 }
 
 /** Prints how to reach the cluster, and resolves at Enter. Ctrl-C would kill the hosts before they are cleaned up. */

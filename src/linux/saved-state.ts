@@ -33,12 +33,8 @@ export class SavedState {
   /** Returns the saved text, or undefined if there is none. */
   async load(): Promise<string | undefined> {
     try {
-      const file = await this.#platform.disk.open(this.#path, 'read');
-      try {
-        return decodeUtf8(await file.read(0, await file.size()));
-      } finally {
-        await file.close();
-      }
+      await using file = await this.#platform.disk.open(this.#path, 'read');
+      return decodeUtf8(await file.read(0, await file.size()));
     } catch (error) {
       if (!(error instanceof DiskError) || error.code !== 'ENOENT') this.#report(error);
       return undefined;

@@ -46,6 +46,8 @@ export interface DiskFile {
    */
   sync(): Promise<void>;
   close(): Promise<void>;
+  /** For files that are only read. If a write and `close` both fail, `using` hides the cause in a SuppressedError. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface DiskLock {

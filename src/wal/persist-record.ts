@@ -46,12 +46,8 @@ export async function readPersistRecord(
 ): Promise<StoredPersistRecord | undefined> {
   const path = persistRecordPath(directory);
   if (!(await disk.exists(path))) return undefined;
-  const file = await disk.open(path, 'read');
-  try {
-    return decodePersistRecord(await file.read(0, slotCount * slotBytes));
-  } finally {
-    await file.close();
-  }
+  await using file = await disk.open(path, 'read');
+  return decodePersistRecord(await file.read(0, slotCount * slotBytes));
 }
 
 /** Returns the newest intact record in the contents of a file. */

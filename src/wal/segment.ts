@@ -166,10 +166,6 @@ export function damaged(path: string, offset: number, what: string): WalError {
 }
 
 async function readStart(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array> {
-  const file = await disk.open(path, 'read');
-  try {
-    return await file.read(0, Math.min(bytesMax, await file.size()));
-  } finally {
-    await file.close();
-  }
+  await using file = await disk.open(path, 'read');
+  return await file.read(0, Math.min(bytesMax, await file.size()));
 }

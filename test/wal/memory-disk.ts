@@ -208,6 +208,10 @@ class MemoryFile implements DiskFile {
     this.#disk.change(this.path);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async sync(): Promise<void> {
     this.#disk.change(this.path);
     this.#disk.syncs++;

@@ -22,24 +22,19 @@ export async function withStandardCluster<T>(
   use: (started: StandardCluster) => Promise<T>,
   command = drydockCommand,
 ): Promise<T> {
-  const hosts = await TestHosts.create(5);
-  try {
-    const [servers, agents] = [hosts.all.slice(0, 3), hosts.all.slice(3)];
-    const cluster = new HostedCluster({ drydock: command, first: servers[0]!, failover });
-    await cluster.launchServer(servers[0]!).ready;
-    const agentFlags = runtime === undefined ? [] : ['--runtime', runtime];
-    const joinMillis = new Map<TestHost, number>();
-    for (const host of hosts.all.slice(1)) {
-      const startedAt = performance.now();
-      await (
-        servers.includes(host) ? cluster.launchServer(host) : cluster.launchAgent(host, true, agentFlags)
-      ).ready;
-      joinMillis.set(host, performance.now() - startedAt);
-    }
-    return await use({ cluster, servers, agents, joinMillis });
-  } finally {
-    await hosts.close();
+  await using hosts = await TestHosts.create(5);
+  const [servers, agents] = [hosts.all.slice(0, 3), hosts.all.slice(3)];
+  const cluster = new HostedCluster({ drydock: command, first: servers[0]!, failover });
+  await cluster.launchServer(servers[0]!).ready;
+  const agentFlags = runtime === undefined ? [] : ['--runtime', runtime];
+  const joinMillis = new Map<TestHost, number>();
+  for (const host of hosts.all.slice(1)) {
+    const startedAt = performance.now();
+    await (servers.includes(host) ? cluster.launchServer(host) : cluster.launchAgent(host, true, agentFlags))
+      .ready;
+    joinMillis.set(host, performance.now() - startedAt);
   }
+  return await use({ cluster, servers, agents, joinMillis });
 }
 
 /** Returns an administrator's client for the server on `host`. */

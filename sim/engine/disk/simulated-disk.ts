@@ -156,6 +156,10 @@ class SimulatedFile implements DiskFile {
     });
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #do<T>(kind: OperationKind, operation: string, act: () => T): Promise<T> {
     assert(!this.#closed, () => `${operation} of ${this.path} after close`);
     return later(this.#incarnation, this.#host, kind, operation, act, this.path);

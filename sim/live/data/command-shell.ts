@@ -114,15 +114,11 @@ export class CommandShell implements Shell {
     [this.#stdout, this.#stdoutBytes, this.#stdoutTail, this.#stderr] = [[], 0, '', ''];
     const { promise, resolve } = Promise.withResolvers<CommandResult>();
     this.#settle = resolve;
-    const timer = setTimeout(
+    using _timer = setTimeout(
       () => this.#abandon(`timed out after ${secondsText(timeoutMillis)}`),
       timeoutMillis,
     );
-    try {
-      return await promise;
-    } finally {
-      clearTimeout(timer);
-    }
+    return await promise;
   }
 
   #receive(stream: 'stdout' | 'stderr', bytes: Uint8Array): void {

@@ -82,25 +82,21 @@ function kubeletExec({ network }: Platform, endpointOf: KubeletEndpoint): Contai
     const path = `/exec/${namespace}/${name}/${encodeURIComponent(chosen)}?${query.toString()}`;
     const { address, tls } = await endpointOf(pod.spec.nodeName!);
     const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(), connectMillisMax);
-    try {
-      return await openCommandStream(
-        async (request, accept) => {
-          const response = await network.http.request(
-            address,
-            { ...request, path },
-            { tls, signal: abort.signal },
-            accept,
-          );
-          if (response.status !== 101)
-            throw new RuntimeError('Unavailable', excerptOf(decodeUtf8(await readAll(response))));
-          return response;
-        },
-        { terminal: false, input: hasInput, output, interactive: { drained: () => {} } },
-      );
-    } finally {
-      clearTimeout(timer);
-    }
+    using _timer = setTimeout(() => abort.abort(), connectMillisMax);
+    return await openCommandStream(
+      async (request, accept) => {
+        const response = await network.http.request(
+          address,
+          { ...request, path },
+          { tls, signal: abort.signal },
+          accept,
+        );
+        if (response.status !== 101)
+          throw new RuntimeError('Unavailable', excerptOf(decodeUtf8(await readAll(response))));
+        return response;
+      },
+      { terminal: false, input: hasInput, output, interactive: { drained: () => {} } },
+    );
   };
 }
 

@@ -51,6 +51,7 @@ export function measureDisk(platform: Platform, metrics: Metrics): Disk {
       }
     },
     close: () => file.close(),
+    [Symbol.asyncDispose]: () => file.close(),
   });
   return {
     open: async (path, access, mode) => measure(await disk.open(path, access, mode)),

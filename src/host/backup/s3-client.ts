@@ -276,7 +276,7 @@ async function* withIdleTimeout(
   millis: number,
   stalled: AbortController,
 ): AsyncGenerator<Uint8Array> {
-  const timer = setTimeout(() => stalled.abort(), millis);
+  using timer = setTimeout(() => stalled.abort(), millis);
   try {
     for await (const chunk of body instanceof Uint8Array ? [body] : body) {
       yield chunk;
@@ -284,8 +284,6 @@ async function* withIdleTimeout(
     }
   } catch (error) {
     throw stalled.signal.aborted ? new NetworkError('ETIMEDOUT', `no data received for ${millis} ms`) : error;
-  } finally {
-    clearTimeout(timer);
   }
 }
 

@@ -82,7 +82,3 @@ function parseRule(line: string): Rule {
   });
   return { isException, expression: new RegExp(`^${source}(/|$)`, 'su'), head, isLiteral: head === pattern };
 }
-
-function literalOf(character: string): string {
-  return `\\u{${character.codePointAt(0)!.toString(16)}}`;
-}

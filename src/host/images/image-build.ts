@@ -119,7 +119,7 @@ async function writeLayout(
 
 /** Rewrites a layer's archive so that it adds to the directories of the base. */
 async function placeLayer(path: string, base: MergedDirectory): Promise<void> {
-  const file = await open(path);
+  await using file = await open(path);
   const read = async (offset: number, length: number): Promise<Uint8Array> => {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset);
     return buffer.subarray(0, bytesRead);
@@ -132,8 +132,6 @@ async function placeLayer(path: string, base: MergedDirectory): Promise<void> {
     renameSync(`${path}.placed`, path);
   } catch (error) {
     throw error instanceof InvalidLayerError ? new UserError(error.message, { cause: error }) : error;
-  } finally {
-    await file.close();
   }
 }
 

@@ -18,14 +18,10 @@ export async function readDurableFile(disk: Disk, path: string): Promise<Uint8Ar
 
 /** Reads the last `bytesMax` bytes of a file. Returns undefined if it does not exist. */
 export async function readTail(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
-  const file = await openIfExists(disk, path);
+  await using file = await openIfExists(disk, path);
   if (file === undefined) return undefined;
-  try {
-    const size = await file.size();
-    return await file.read(Math.max(0, size - bytesMax), Math.min(size, bytesMax));
-  } finally {
-    await file.close();
-  }
+  const size = await file.size();
+  return await file.read(Math.max(0, size - bytesMax), Math.min(size, bytesMax));
 }
 
 /** Replaces the file's contents atomically and durably. */

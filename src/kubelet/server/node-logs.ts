@@ -53,15 +53,11 @@ export async function serveNodeLogs(
 
 /** Opens the file only when the body is read, so that a response that is never sent leaks no descriptor. */
 async function* streamFile({ disk, files }: Platform, path: string): AsyncGenerator<Uint8Array> {
-  const file = await files.withPinned(path, async (pinned) =>
+  await using file = await files.withPinned(path, async (pinned) =>
     pinned.type === 'file' ? await disk.open(pinned.path, 'read') : undefined,
   );
   if (file === undefined) return;
-  try {
-    const size = await file.size();
-    for (let offset = 0; offset < size; offset += chunkBytes.value)
-      yield await file.read(offset, chunkBytes.value);
-  } finally {
-    await file.close();
-  }
+  const size = await file.size();
+  for (let offset = 0; offset < size; offset += chunkBytes.value)
+    yield await file.read(offset, chunkBytes.value);
 }

@@ -42,7 +42,10 @@ function diskOf(contents) {
   return {
     async open(path) {
       if (!(path in contents)) throw new DiskError('ENOENT', path);
-      return { read: async (offset) => Buffer.from(contents[path]).subarray(offset), close: async () => {} };
+      return {
+        read: async (offset) => Buffer.from(contents[path]).subarray(offset),
+        [Symbol.asyncDispose]() {},
+      };
     },
     list: async (directory) =>
       Object.keys(contents)

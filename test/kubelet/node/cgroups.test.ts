@@ -24,6 +24,7 @@ function fakeHost() {
       read: async (offset: number) => Buffer.from(files[name] ?? '').subarray(offset),
       write: async (_offset, bytes) => void (files[name] = Buffer.from(bytes).toString()),
       close() {},
+      [Symbol.asyncDispose]() {},
     };
   };
   const platform = {

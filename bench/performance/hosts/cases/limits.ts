@@ -53,40 +53,32 @@ export const limits: BenchCase = {
 
 /** Measures the build that `command` runs, or else the programs in the directory `kubernetes`. */
 async function measureSide(options: BenchOptions, command: readonly string[], kubernetes?: string) {
-  const hosts = await TestHosts.create(options.kubernetes === undefined ? 4 : 2);
+  await using hosts = await TestHosts.create(options.kubernetes === undefined ? 4 : 2);
   const timeOut = async (): Promise<never> => {
     await sleep(runMinutesMax * 60_000);
     throw new Error(`the case limits timed out after ${runMinutesMax} minutes: use fewer --nodes`);
   };
-  try {
-    const cluster = new LargeCluster(hosts.all, command);
-    await (kubernetes === undefined ? cluster.startServers() : cluster.startKubernetes(kubernetes));
-    const { nodes = 100, watch } = options;
-    await cluster.startNodes(nodes, watch);
-    return await Promise.race([measureOn(cluster, nodes), timeOut()]);
-  } finally {
-    await hosts.close();
-  }
+  const cluster = new LargeCluster(hosts.all, command);
+  await (kubernetes === undefined ? cluster.startServers() : cluster.startKubernetes(kubernetes));
+  const { nodes = 100, watch } = options;
+  await cluster.startNodes(nodes, watch);
+  return await Promise.race([measureOn(cluster, nodes), timeOut()]);
 }
 
 async function measureOn(cluster: LargeCluster, nodeCount: number): Promise<readonly Figure[]> {
   let peaks = cluster.servers.map(() => 0);
   let { pids } = cluster;
-  const sampler = setInterval(() => {
+  using _sampler = setInterval(() => {
     peaks = pids.map((each, i) => Math.max(peaks[i]!, sum(each.map(anonymousMegabytes))));
   }, sampleMillis);
-  try {
-    return [
-      ...(await measureLoad(cluster, nodeCount)),
-      ...(cluster.servers.length > 1 ? await measureRecovery(cluster, () => ({ pids } = cluster)) : []),
-      { title: 'peak server memory, MB', values: peaks },
-      { title: 'nodes marked unready', values: [cluster.countReports('nodeUnready')] },
-      { title: 'pods marked unready', values: [cluster.countReports('podUnready')] },
-      { title: 'pods evicted', values: [cluster.countReports('podEvicted')] },
-    ];
-  } finally {
-    clearInterval(sampler);
-  }
+  return [
+    ...(await measureLoad(cluster, nodeCount)),
+    ...(cluster.servers.length > 1 ? await measureRecovery(cluster, () => ({ pids } = cluster)) : []),
+    { title: 'peak server memory, MB', values: peaks },
+    { title: 'nodes marked unready', values: [cluster.countReports('nodeUnready')] },
+    { title: 'pods marked unready', values: [cluster.countReports('podUnready')] },
+    { title: 'pods evicted', values: [cluster.countReports('podEvicted')] },
+  ];
 }
 
 async function measureLoad(cluster: LargeCluster, nodeCount: number): Promise<readonly Figure[]> {

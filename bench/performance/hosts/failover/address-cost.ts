@@ -36,30 +36,26 @@ export async function measureAddressCost({ seconds }: BenchOptions): Promise<rea
 }
 
 async function measureServer(count: number, seconds: number): Promise<number> {
-  const hosts = await TestHosts.create(1);
-  try {
-    const first = must(hosts.all[0]);
-    const cluster = new HostedCluster({ drydock: drydockCommand, first, failover: 'default' });
-    await cluster.launchServer(first, ['--agent']).ready;
-    const api = await clientOn(cluster, first);
-    const pool = { metadata: poolConfigMap, data: { addresses: '10.77.0.128/26' } };
-    if (count > 0) await create(api, configMaps, pool);
-    for (let i = 0; i < count; i++) {
-      const spec = { type: 'LoadBalancer' as const, ports: [{ port: 80 }] };
-      await create(api, services, { metadata: { name: `web-${i}`, namespace: 'default' }, spec });
-    }
-    await waitUntil('the server has all addresses', async () => {
-      const { stdout } = await first.run('ip', ['address', 'show', 'dev', 'eth0']);
-      return stdout.split('/32').length - 1 === count;
-    });
-    await sleep(settleMillis);
-    const { pid } = cluster.processOf(first);
-    const before = cpuMillisWithChildren(pid);
-    await sleep(seconds * 1000);
-    return (100 * (cpuMillisWithChildren(pid) - before)) / (seconds * 1000);
-  } finally {
-    await hosts.close();
+  await using hosts = await TestHosts.create(1);
+  const first = must(hosts.all[0]);
+  const cluster = new HostedCluster({ drydock: drydockCommand, first, failover: 'default' });
+  await cluster.launchServer(first, ['--agent']).ready;
+  const api = await clientOn(cluster, first);
+  const pool = { metadata: poolConfigMap, data: { addresses: '10.77.0.128/26' } };
+  if (count > 0) await create(api, configMaps, pool);
+  for (let i = 0; i < count; i++) {
+    const spec = { type: 'LoadBalancer' as const, ports: [{ port: 80 }] };
+    await create(api, services, { metadata: { name: `web-${i}`, namespace: 'default' }, spec });
   }
+  await waitUntil('the server has all addresses', async () => {
+    const { stdout } = await first.run('ip', ['address', 'show', 'dev', 'eth0']);
+    return stdout.split('/32').length - 1 === count;
+  });
+  await sleep(settleMillis);
+  const { pid } = cluster.processOf(first);
+  const before = cpuMillisWithChildren(pid);
+  await sleep(seconds * 1000);
+  return (100 * (cpuMillisWithChildren(pid) - before)) / (seconds * 1000);
 }
 
 /** Includes the commands that the process has run and waited for. */

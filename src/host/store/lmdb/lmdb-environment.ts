@@ -187,15 +187,11 @@ async function checkMetaPages(directory: string): Promise<void> {
   const disk = new OsDisk();
   const path = `${directory}/${dataFile}`;
   if (!(await disk.exists(path))) return;
-  const file = await disk.open(path, 'read');
-  try {
-    // An empty file is left by an interrupted first start.
-    if ((await file.size()) === 0) return;
-    const pageSize = await checkMetaPage(directory, file, 0);
-    await checkMetaPage(directory, file, pageSize);
-  } finally {
-    await file.close();
-  }
+  await using file = await disk.open(path, 'read');
+  // An empty file is left by an interrupted first start.
+  if ((await file.size()) === 0) return;
+  const pageSize = await checkMetaPage(directory, file, 0);
+  await checkMetaPage(directory, file, pageSize);
 }
 
 /** Validates one meta page and returns its page size. @throws DiskError */

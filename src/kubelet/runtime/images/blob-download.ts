@@ -148,14 +148,10 @@ async function completeDraft(
 
 /** Yields a file's bytes from the offset `start`. */
 export async function* chunksOf(disk: Disk, path: string, start: number): AsyncGenerator<Uint8Array> {
-  const file = await disk.open(path, 'read');
-  try {
-    for (let offset = start; ; offset += chunkBytes) {
-      const chunk = await file.read(offset, chunkBytes);
-      if (chunk.length > 0) yield chunk;
-      if (chunk.length < chunkBytes) return;
-    }
-  } finally {
-    await file.close();
+  await using file = await disk.open(path, 'read');
+  for (let offset = start; ; offset += chunkBytes) {
+    const chunk = await file.read(offset, chunkBytes);
+    if (chunk.length > 0) yield chunk;
+    if (chunk.length < chunkBytes) return;
   }
 }

@@ -30,12 +30,8 @@ export async function withImageFiles<T>(
 ): Promise<T> {
   if ((await files.describe(path, 'followed'))?.type === 'directory')
     return await work((name) => findInDirectory(disk, [path, ...pathNames(name)].join('/')));
-  const file = await disk.open(path, 'read');
-  try {
-    return await work(await listArchive(new ArchiveFile(file, await file.size())));
-  } finally {
-    await file.close();
-  }
+  await using file = await disk.open(path, 'read');
+  return await work(await listArchive(new ArchiveFile(file, await file.size())));
 }
 
 async function findInDirectory(disk: Disk, path: string): Promise<ImageFile | undefined> {

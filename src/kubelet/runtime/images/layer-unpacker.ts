@@ -135,41 +135,36 @@ async function extract(
   { layer, root }: { readonly layer: string; readonly root: string },
   lower: readonly string[],
 ): Promise<void> {
-  const file = await disk.open(archivePath, 'read');
-  try {
-    const archive = new ArchiveFile(file, await file.size());
-    const ids = await readIdMaps(disk);
-    const tree = new LayerTree({ keepsDevices: tools.isRoot && ids.isInitial });
-    for await (const entry of readTarEntries(archive)) {
-      signal?.throwIfAborted();
-      tree.add(entry);
-    }
-    const entries = tree.list(await readMergedTree(disk, tree.dependsOnLowerLayers() ? lower : []));
-    const options = [
-      '--extract',
-      '--file=-',
-      `--directory=${root}`,
-      '--preserve-permissions',
-      tools.isRoot && !ids.hasOneUser ? '--numeric-owner' : '--no-same-owner',
-      '--xattrs',
-      '--xattrs-include=*',
-      '--warning=no-timestamp',
-    ];
-    const result = await tools.run(['tar', ...options], { input: writeTar(entries, archive), signal });
-    if (
-      result.exitCode !== 0 &&
-      !ids.isInitial &&
-      /Cannot change ownership.*Invalid argument/.test(result.stderr)
-    )
-      throw unpackError(`${result.stderr.split('; ', 1).join('')}; ${explainMissingId(ids)}`);
-    requireSuccess(result);
-    // For example, the file system does not support an extended attribute. containerd also continues then.
-    if (result.stderr !== '')
-      logger.warn('unpacked a layer with warnings', { layer, problem: result.stderr });
-    await writeLayerIndex(disk, layer, entries);
-  } finally {
-    await file.close();
+  await using file = await disk.open(archivePath, 'read');
+  const archive = new ArchiveFile(file, await file.size());
+  const ids = await readIdMaps(disk);
+  const tree = new LayerTree({ keepsDevices: tools.isRoot && ids.isInitial });
+  for await (const entry of readTarEntries(archive)) {
+    signal?.throwIfAborted();
+    tree.add(entry);
   }
+  const entries = tree.list(await readMergedTree(disk, tree.dependsOnLowerLayers() ? lower : []));
+  const options = [
+    '--extract',
+    '--file=-',
+    `--directory=${root}`,
+    '--preserve-permissions',
+    tools.isRoot && !ids.hasOneUser ? '--numeric-owner' : '--no-same-owner',
+    '--xattrs',
+    '--xattrs-include=*',
+    '--warning=no-timestamp',
+  ];
+  const result = await tools.run(['tar', ...options], { input: writeTar(entries, archive), signal });
+  if (
+    result.exitCode !== 0 &&
+    !ids.isInitial &&
+    /Cannot change ownership.*Invalid argument/.test(result.stderr)
+  )
+    throw unpackError(`${result.stderr.split('; ', 1).join('')}; ${explainMissingId(ids)}`);
+  requireSuccess(result);
+  // For example, the file system does not support an extended attribute. containerd also continues then.
+  if (result.stderr !== '') logger.warn('unpacked a layer with warnings', { layer, problem: result.stderr });
+  await writeLayerIndex(disk, layer, entries);
 }
 
 function requireSuccess({ exitCode, stderr }: ToolResult): void {

@@ -14,19 +14,15 @@ const kernelFileBytesMax = 16 * 1024 * 1024;
  */
 export async function readKernelFile(disk: Disk, path: string): Promise<string | undefined> {
   try {
-    const file = await disk.open(path, 'read');
-    try {
-      const chunks: Uint8Array[] = [];
-      for (let offset = 0; offset < kernelFileBytesMax;) {
-        const chunk = await file.read(offset, kernelReadBytes);
-        chunks.push(chunk);
-        if (chunk.length < kernelReadBytes) break;
-        offset += chunk.length;
-      }
-      return decodeUtf8(concatBytes(chunks));
-    } finally {
-      await file.close();
+    await using file = await disk.open(path, 'read');
+    const chunks: Uint8Array[] = [];
+    for (let offset = 0; offset < kernelFileBytesMax;) {
+      const chunk = await file.read(offset, kernelReadBytes);
+      chunks.push(chunk);
+      if (chunk.length < kernelReadBytes) break;
+      offset += chunk.length;
     }
+    return decodeUtf8(concatBytes(chunks));
   } catch (error) {
     if (error instanceof DiskError) return undefined;
     throw error;

@@ -100,13 +100,9 @@ export async function createDirectories(path: string, mode?: number): Promise<vo
 
 /** Makes the entries of a directory durable. Rejects with the system's error. */
 export async function syncEntries(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    // Windows rejects this with EPERM.
-    if (process.platform !== 'win32') await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(directory, 'r');
+  // Windows rejects this with EPERM.
+  if (process.platform !== 'win32') await handle.sync();
 }
 
 class OsDiskFile implements DiskFile {
@@ -199,6 +195,10 @@ class OsDiskFile implements DiskFile {
     });
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   /** Runs an operation on the raw descriptor and tracks it, because the FileHandle cannot. */
   async #attemptOnFd(action: string, work: (fd: number) => Promise<void>): Promise<void> {
     this.#operations++;
@@ -223,6 +223,7 @@ export function withoutSync(disk: Disk): Disk {
     truncate: (length) => file.truncate(length),
     sync: () => Promise.resolve(),
     close: () => file.close(),
+    [Symbol.asyncDispose]: () => file.close(),
   });
   return {
     open: async (path, access, mode) => unsynced(await disk.open(path, access, mode)),

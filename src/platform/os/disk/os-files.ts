@@ -73,17 +73,13 @@ export class OsFiles implements Files {
       return await work(pinnedFile(path, await onDisk('stat', path, () => lstat(path, { bigint: true }))));
     }
     const bytes = encodePath(path);
-    const handle = await onDisk('open', path, () => open(bytes, pathOnly | constants.O_NOFOLLOW));
-    try {
-      const link = `/proc/${process.pid}/fd/${handle.fd}`;
-      const [actual, found] = await onDisk('stat', path, () =>
-        Promise.all([readlink(link, 'buffer'), handle.stat({ bigint: true })]),
-      );
-      if (!actual.equals(bytes)) throw moved();
-      return await work(pinnedFile(bytes.toString(), found, link));
-    } finally {
-      await handle.close();
-    }
+    await using handle = await onDisk('open', path, () => open(bytes, pathOnly | constants.O_NOFOLLOW));
+    const link = `/proc/${process.pid}/fd/${handle.fd}`;
+    const [actual, found] = await onDisk('stat', path, () =>
+      Promise.all([readlink(link, 'buffer'), handle.stat({ bigint: true })]),
+    );
+    if (!actual.equals(bytes)) throw moved();
+    return await work(pinnedFile(bytes.toString(), found, link));
   }
 
   removeDirectory(path: string): Promise<void> {
