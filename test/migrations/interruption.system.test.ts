@@ -150,6 +150,9 @@ describe('an interrupted migration loses nothing, and runs again', requires('com
 
   it("for a store's log", async () => {
     const platform = createOsPlatform({ hostname: 'test' });
+    // The log's delayed sync would be a further write, but only in a run that is slow enough.
+    const timers = vi.spyOn(platform.clock, 'setTimer').mockReturnValue({ cancel() {} });
+    onTestFinished(() => timers.mockRestore());
     async function withLog(directory: string, disk, use) {
       const identity = await DurableLog.readIdentity(platform, directory);
       const options = { directory, identity, segmentBytes: 1 << 20, initialMembers: [] };

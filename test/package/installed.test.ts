@@ -44,7 +44,7 @@ const methods = [
 // Installing from a git URL downloads the build tools and builds again, so only thorough mode does it.
 const sampled = isThorough ? methods : methods.slice(0, 1);
 
-describe.each(sampled)('the package installed from $name', { timeout: 120_000 }, ({ name, prepare }) => {
+describe.each(sampled)('the package installed from $name', { timeout: 300_000 }, ({ name, prepare }) => {
   let home: string;
   let user: ReturnType<typeof unprivilegedUser>;
   let commit: string;
@@ -193,7 +193,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
       expect(output).toContain('0 findings in 5 runs on 1 node; 1 fault happened (1 random); compared ');
     });
 
-  it('runs the tests of the TypeScript operator', { timeout: 300_000 }, async () => {
+  it('runs the tests of the TypeScript operator', async () => {
     const project = copyProject('examples/typescript-operator');
     // The checkout has the same dependencies. Only the current user is sure to be able to read them.
     for (const name of ['@kubernetes', 'fast-check', 'vitest', '.bin'])
