@@ -114,6 +114,8 @@ export class StoreHosts implements MembershipControl {
   readonly #origins = new Map<Host, 'founder' | 'joiner'>();
   /** The members that the cluster reported to each server that joined it with a token. */
   readonly #membersAtJoin = new Map<Host, readonly ServerMember[]>();
+  /** The number of writes by `put` steps, which makes their values unique. */
+  scriptedPuts = 0;
   /** The host name of every current and former member ID. */
   readonly #ids = new Map<MemberId, string>();
   /** Removed members whose hosts were wiped for a new member. A lagging peer may still list them. */

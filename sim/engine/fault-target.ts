@@ -42,7 +42,8 @@ export interface TargetHost {
   readonly machine?: object;
   /** Cuts the host's power. Equivalent to `kill` where power loss cannot be injected. */
   crash(how?: { readonly silently?: boolean }): void;
-  crashAfterEvents(events: number): void;
+  /** Undefined cancels an earlier call. */
+  crashAfterEvents(events: number | undefined): void;
   kill(): void;
   /** Sends SIGTERM to the main process, and does not wait for its exit. */
   stop(): void;

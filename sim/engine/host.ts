@@ -82,6 +82,8 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   /** Whether the processes that start from now on have `Platform.lastingErrors`. */
   publishesErrors = false;
   crashCountdown = 0;
+  /** How often `World.clearFaults` has cleared this host. */
+  clearCount = 0;
   powerCuts = 0;
   /** How often the host's address has changed. */
   moves = 0;
@@ -240,7 +242,8 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   }
 
   /** Lets the host run `events` (>= 0) more events, then cuts its power in place of the next one. */
-  crashAfterEvents(events: number): void {
+  crashAfterEvents(events: number | undefined): void {
+    if (events === undefined) return void (this.crashCountdown = 0);
     assert(Number.isInteger(events) && events >= 0, () => `invalid event count: ${events}`);
     this.crashCountdown = events + 1;
   }

@@ -212,6 +212,7 @@ export class World {
     host.points.clearFaults();
     this.interceptor?.clear(host);
     host.crashCountdown = 0;
+    host.clearCount++;
   }
 
   /**

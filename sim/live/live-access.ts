@@ -13,6 +13,7 @@ import type { RecordedCall } from '../scenario/recording/recording.ts';
 import type { LiveContainers } from './live-containers.ts';
 import type { RealReport } from './real-report.ts';
 import type { TestHostCluster } from './test-host-cluster.ts';
+import type { Fault } from '../scenario/actions/fault.ts';
 
 export interface LiveAccess {
   readonly scenario: Scenario;
@@ -30,6 +31,8 @@ export interface LiveAccess {
   readonly images: readonly RunImage[];
   /** The steps that have injected a fault or changed an object so far. */
   disruptions(): readonly Disruption[];
+  /** The faults of the steps so far, including those that have ended. */
+  faults(): readonly Fault[];
   /** The steps that have started so far, except those that were skipped. */
   steps(): readonly StepTimes[];
   /** Resolves when `bus` has delivered every write that was acknowledged before the call. */

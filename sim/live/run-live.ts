@@ -467,6 +467,7 @@ class LiveRun {
       directory: this.#directory,
       images: cluster.installed.images,
       disruptions: () => this.#timeline?.disruptions ?? [],
+      faults: () => this.#timeline?.faults ?? [],
       steps: () => [...this.#stepTimes],
       notice: (text) => this.#notices.push(text),
     };

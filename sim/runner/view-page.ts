@@ -32,13 +32,17 @@ import { isShippedText } from './shipped-scenarios.ts';
 import { withoutOutput } from './without-output.ts';
 import { scenarioText } from '../scenario/scenario-text.ts';
 
-/** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
-async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
+/** Simulates one seed and returns the recording that the viewer displays, and what its steps need. @throws UserError */
+async function recordRun(
+  source: ScenarioSource,
+  seed: number,
+): Promise<Pick<PageData, 'recording' | 'needs'>> {
   const text = scenarioText(loadRawScenario(source, seed));
   const scenario = readScenario(text, 'scenario.yaml', baseDirectoryOf(source));
   // The runs of a pair are compared by the lines of the file that has both.
   const run = source.only === undefined ? scenario : loadScenario(source, seed);
-  return await recordSimulation(run, text, { seed, engine: nodeEngine });
+  const recording = await recordSimulation(run, text, { seed, engine: nodeEngine });
+  return { recording, needs: stepNeedsOf(run.timeline, recording.steps) };
 }
 
 /** Simulates one seed, with and without the remedy if there is one, and returns the data of the page. @throws UserError */
@@ -50,8 +54,8 @@ export async function recordPage(
   const redaction = redactionFor(source, flag);
   const record = async (one: ScenarioSource) => {
     const { scenario, ...input } = pageInputOf(one, seed, redaction);
-    const recording = await recordRun(one, seed);
-    return { recording: { ...(redaction?.report(recording) ?? recording), scenario }, ...input };
+    const { recording, ...ofRun } = await recordRun(one, seed);
+    return { recording: { ...(redaction?.report(recording) ?? recording), scenario }, ...input, ...ofRun };
   };
   const scenario = source.type === 'file' ? loadScenario(source, seed) : undefined;
   if (scenario?.modes.includes('sim') === false)
@@ -106,7 +110,7 @@ export function pageInputOf(
     raw.cluster.policy === undefined
       ? undefined
       : readScenarioPolicy(raw.cluster.policy, baseDirectoryOf(source));
-  const parsed = parseScenario(
+  parseScenario(
     scenarioText(raw),
     'scenario.yaml',
     (name, options) => {
@@ -146,7 +150,6 @@ export function pageInputOf(
     policy: policy?.bundle,
     extensions,
     steps,
-    needs: stepNeedsOf(parsed.ok ? parsed.value.timeline : []),
   };
 }
 

@@ -26,6 +26,7 @@ import { campaign } from './actions/raft-steps.ts';
 import { AddedSteps } from './extensions/added-steps.ts';
 import type { OpenAccess } from './extensions/cluster-access.ts';
 import type { DumpPlacement } from './dump/dump-placement.ts';
+import type { Fault } from './actions/fault.ts';
 
 /** The interval at which the operator checks whether the `api-load` steps with a period have ended. */
 const loadPollMillis = 250;
@@ -92,11 +93,11 @@ export class ScenarioOperator {
       );
   }
 
-  #record(action: string, hosts: readonly Host[], index?: number): void {
+  #record(action: string, hosts: readonly Host[], index?: number, faults?: readonly Fault[]): void {
     const { world, recorder } = this.#options;
     world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
     this.steps.set(action, (this.steps.get(action) ?? 0) + 1);
-    recorder?.step(action, hosts, index);
+    recorder?.step(action, hosts, index, faults);
     this.#options.chain?.stepCompleted(action, hosts);
   }
 

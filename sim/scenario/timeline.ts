@@ -5,6 +5,7 @@ import { periodsOf } from '../cluster/containers/behaviour.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Performed, TargetContext } from './actions/action.ts';
+import type { Fault } from './actions/fault.ts';
 import { ConditionTimeout, denialOf, MissingDenial, ScenarioError } from '../cluster/input/scenario-error.ts';
 import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
@@ -84,7 +85,7 @@ export interface TimelineOptions<H extends TargetHost> {
   /** Set in simulation. Reports whether each `service` client has begun its measurement. */
   readonly haveStarted?: () => boolean;
   /** Called after each completed step. `index` is its position in the timeline, or -1 if an extension added it. */
-  readonly done: (action: string, hosts: readonly H[], index: number) => void;
+  readonly done: (action: string, hosts: readonly H[], index: number, faults: readonly Fault[]) => void;
   /** Called when the scenario's objects have been applied. */
   readonly installed?: () => void;
   /** Called after `installed`. The first step waits for it, and for the first response of each workload. */
@@ -110,6 +111,8 @@ export class Timeline<H extends TargetHost> {
   readonly #platform: Platform;
   readonly #named = new Map<string, readonly H[]>();
   readonly #effects = new Map<Step, Effect>();
+  /** The faults of each step. A fault stays listed after its end. */
+  readonly #faults: { readonly step: Step | undefined; readonly fault: Fault }[] = [];
   readonly #denials = new Map<Step, string>();
   readonly #operations: OperationQueue;
   /** Rejects when an operation fails, which may be while a later step is running. */
@@ -123,6 +126,10 @@ export class Timeline<H extends TargetHost> {
     this.#options = options;
     this.#platform = platform;
     this.#operations = new OperationQueue(platform.clock);
+  }
+
+  get faults(): readonly Fault[] {
+    return this.#faults.map(({ fault }) => fault);
   }
 
   /** The effect of each step so far. */
@@ -168,7 +175,7 @@ export class Timeline<H extends TargetHost> {
 
   /** Performs a step that an extension has added. It bypasses the queue, in which the extension's own step may be. */
   async performAdded(step: Step): Promise<Performed<H>> {
-    return { hosts: await this.#perform(step), effect: this.#effects.get(step)! };
+    return { hosts: await this.#perform(step), effect: this.#effects.get(step)!, faults: [] };
   }
 
   async #runSteps(): Promise<void> {
@@ -267,7 +274,7 @@ export class Timeline<H extends TargetHost> {
   }
 
   async #perform(step: Step): Promise<readonly H[]> {
-    const context = this.#contextOf(new Task(this.#platform.clock, step.timeoutMillis));
+    const context = this.#contextOf(new Task(this.#platform.clock, step.timeoutMillis), step);
     const notice = (text: string): void => this.#notice(step, text);
     const hosts = this.#complete(step, await this.#options.perform(step, { ...context, notice }));
     if (step.as !== undefined) this.#named.set(step.as, hosts);
@@ -283,7 +290,7 @@ export class Timeline<H extends TargetHost> {
     const ended = this.#operations.start(
       timeoutMillis,
       async (task) => {
-        this.#complete(step, await this.#options.perform(step, { ...this.#contextOf(task), hosts }));
+        this.#complete(step, await this.#options.perform(step, { ...this.#contextOf(task, step), hosts }));
         if (step.expect === 'denied') throw new MissingDenial('it was allowed, but has `expect: denied`');
       },
       (error) => {
@@ -319,6 +326,8 @@ export class Timeline<H extends TargetHost> {
   #complete(step: Step, performed: Performed<H>): readonly H[] {
     const { action } = step;
     const { hosts, effect, isHarmless = false } = performed;
+    for (const fault of performed.faults ?? []) this.#faults.push({ step, fault });
+    const faults = this.#faults.filter((one) => one.step === step).map(({ fault }) => fault);
     this.lastStepMillis = this.#options.world.now;
     if (!isHarmless) this.disruptions.push({ step, atMillis: this.lastStepMillis });
     // A step that injects nothing may serve only to name its hosts.
@@ -327,7 +336,7 @@ export class Timeline<H extends TargetHost> {
     if (!isHarmless && action.isOperation !== true)
       this.#options.state.injected.add(names, this.lastStepMillis);
     this.#platform.logger.info('step', { action: action.name, hosts: names.join(' ') });
-    this.#options.done(action.name, hosts, this.#options.scenario.timeline.indexOf(step));
+    this.#options.done(action.name, hosts, this.#options.scenario.timeline.indexOf(step), faults);
     return hosts;
   }
 
@@ -363,12 +372,14 @@ export class Timeline<H extends TargetHost> {
     this.#options.stepNotice?.(action.name, text);
   }
 
-  #contextOf(task: Task): TargetContext<H> {
+  #contextOf(task: Task, step?: Step): TargetContext<H> {
     const { world, notice } = this.#options;
     return {
       world,
       task,
       notice,
+      faults: () => this.faults,
+      addFault: (fault) => this.#faults.push({ step, fault }),
       hosts: (role) => this.#hosts(role),
       sleep: (millis) => this.#sleep(millis),
     };

@@ -15,11 +15,11 @@ import { firstValue, type DataOperation } from '../../checks/data/data-history.t
 import { dataReportOf, registerViolations, setViolations } from '../../checks/data/data-report.ts';
 import { countTimeline, dataVerdictOf, type DataCounts } from '../../checks/data/data-verdict.ts';
 import { checkRegister } from '../../checks/data/register-checker.ts';
-import { countFaultyPaths } from '../../scenario/actions/link-effects.ts';
+import { endFaults } from '../../scenario/actions/fault.ts';
 import { itemEffect } from '../../scenario/effects.ts';
 import { dataEntriesOf, type DataEntry } from '../../scenario/workloads/data-workloads.ts';
 import type { CreateParts, LiveAccess, LivePart, PartResult } from '../live-access.ts';
-import { clearPodFaults } from '../faults/injected-faults.ts';
+import { faultsOf } from '../faults/injected-faults.ts';
 import { healAllHosts } from '../real-liveness.ts';
 import { CommandShell } from './command-shell.ts';
 import { commandAccessOf } from './container-exec.ts';
@@ -100,8 +100,9 @@ class LiveData implements LivePart {
   async conclude(): Promise<void> {
     const { cluster, scenario } = this.#access;
     this.#watch();
+    endFaults(this.#access.faults(), 'all');
     healAllHosts(cluster);
-    await clearPodFaults(this.#access);
+    await faultsOf(this.#access).apply();
     await Promise.all([...cluster.members, ...cluster.agents].map(({ settled }) => settled));
     const stepEnds = this.#access.steps().map(({ endMillis = cluster.now }) => endMillis);
     this.#recovery.faultsCleared(cluster.now, Math.max(...stepEnds));
@@ -160,12 +161,8 @@ class LiveData implements LivePart {
   }
 
   #watch(): void {
-    const { cluster, bus } = this.#access;
-    const isFaulty = [...cluster.members, ...cluster.agents].some(
-      ({ isUp, pausedUntilMillis }) => !isUp || pausedUntilMillis > 0,
-    );
-    const hasPodFaults = bus.state.podNetwork.active.size + bus.state.fullClaims.size > 0;
-    this.#recovery.observe(cluster.now, isFaulty || hasPodFaults || countFaultyPaths(cluster) > 0);
+    const isFaulty = this.#access.faults().some((fault) => fault.isActive());
+    this.#recovery.observe(this.#access.cluster.now, isFaulty);
   }
 
   #check(

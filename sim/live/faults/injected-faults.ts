@@ -40,13 +40,6 @@ export function faultsOf(live: LiveAccess): RealFaults {
   return must(instances.get(live));
 }
 
-/** Ends the network faults of pods, and frees all volumes. Resolves when the hosts have only the faults of their paths. */
-export async function clearPodFaults(live: LiveAccess): Promise<void> {
-  live.bus.state.podNetwork.active.clear();
-  live.bus.state.fullClaims.clear();
-  await faultsOf(live).apply();
-}
-
 class InjectedFaults implements RealFaults, LivePart {
   readonly #live: LiveAccess;
   readonly #state: ClusterState;

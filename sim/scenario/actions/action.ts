@@ -19,6 +19,7 @@ import type { Damage } from '../../checks/operations/damage.ts';
 import type { StoreHosts } from '../../cluster/store-hosts.ts';
 import type { Effect } from '../effects.ts';
 import type { OpenAccess } from '../extensions/cluster-access.ts';
+import type { Fault } from './fault.ts';
 import { hostFault, type Declarations } from './footprint.ts';
 import { marked } from '../../manifests/field-marks.ts';
 
@@ -40,6 +41,10 @@ export interface TargetContext<H extends TargetHost = TargetHost> {
   readonly task: Task;
   /** Adds a notice to the report. */
   notice(text: string): void;
+  /** The faults of the steps so far, including those that have ended. */
+  faults(): readonly Fault[];
+  /** Lists a fault that is in effect while the step is still running. */
+  addFault(fault: Fault): void;
 }
 
 /** Adds an API client for actions that act as the cluster operator. */
@@ -94,15 +99,16 @@ export interface SimulationContext extends OperatorContext<Host> {
   snapshot(): Snapshot;
 }
 
-/** The result of an action. */
-export interface Performed<H = Host> {
+/** The result of an action. Unless the step is harmless, it must state the faults that outlast it, if only as `[]`. */
+export type Performed<H = Host> = {
   /** The affected hosts, for the step's `as`. */
   readonly hosts: readonly H[];
   /** A step without effect makes the run incomplete. */
   readonly effect: Effect;
   /** Set if the step ends or prepares a fault, so that no client needs to run during it. */
   readonly isHarmless?: boolean;
-}
+  readonly faults?: readonly Fault[];
+} & ({ readonly isHarmless: true } | { readonly faults: readonly Fault[] });
 
 /**
  * An action that a timeline step can perform. To add one, create a file here and list it in action-registry.ts.

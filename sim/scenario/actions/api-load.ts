@@ -103,7 +103,7 @@ export const apiLoad: SimulatedAction<RawApiLoad, Prepared> = {
     };
     const clients = new LoadClients(options, tally, context);
     clients.start();
-    return { hosts: [], effect: () => effectOf(clients, tally) };
+    return { hosts: [], effect: () => effectOf(clients, tally), faults: [] };
   },
 };
 

@@ -21,6 +21,6 @@ export const apply: PortableAction<RawObject, readonly Manifest[]> = {
   async perform(value, context) {
     const { effect, occur } = pendingEffect('its objects were skipped, or already had these values');
     await applyManifests(value, { ...context, onChange: occur }, { isInstall: false });
-    return { hosts: [], effect };
+    return { hosts: [], effect, faults: [] };
   },
 };

@@ -11,6 +11,7 @@ import {
 } from '../../cluster/input/ranges.ts';
 import { pendingEffect } from '../effects.ts';
 import { internalFault } from './footprint.ts';
+import { insideHosts } from './fault.ts';
 
 /** Each injects a fault into a host for `millis`. */
 const faults = {
@@ -85,6 +86,6 @@ export const atPoint: SimulatedAction<AtPoint> = {
         });
       });
     }
-    return { hosts, effect };
+    return { hosts, effect, faults: [insideHosts(world, hosts)] };
   },
 };

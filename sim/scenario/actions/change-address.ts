@@ -30,6 +30,7 @@ export const changeAddress: PortableAction<Roles> = {
       hosts,
       effect:
         hosts.some(({ isUp }) => isUp) || (() => hosts.some(({ isUp }) => isUp) || 'the host stayed down'),
+      faults: [],
     };
   },
 };

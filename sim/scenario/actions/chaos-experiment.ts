@@ -108,7 +108,11 @@ async function impairNetwork(
     ...(direction === 'to' ? [] : [{ ...common, from: far, to: near }]),
   ];
   const { active } = context.state.podNetwork;
-  for (const fault of faults) active.add(fault);
+  for (const fault of faults) {
+    active.add(fault);
+    const isActive = (): boolean => active.has(fault);
+    context.addFault({ endedBy: 'heal', isActive, end: (scope) => scope === 'all' && active.delete(fault) });
+  }
   try {
     if (context.real !== undefined) await context.real.apply();
     await context.sleep(durationMillis);

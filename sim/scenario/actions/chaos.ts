@@ -60,7 +60,7 @@ export const chaos: PartlyPortableAction<RawObject, readonly LocatedPlan[]> = {
 async function runInTurn(plans: readonly LocatedPlan[], context: ChaosContext): Promise<Performed<never>> {
   const runs: LocatedRun[] = [];
   for (const plan of plans) runs.push(await run(plan, openEndedMillisDefault, context));
-  return { hosts: [], effect: conclude(runs, false, context) };
+  return { hosts: [], effect: conclude(runs, false, context), faults: [] };
 }
 
 function inSimulation(context: SimulationContext): ChaosContext {
@@ -97,7 +97,7 @@ export function applyWithChaos(
     context.task.release();
     const millis = Math.max(openEndedMillisDefault, scenarioMillis - context.world.now);
     const runs = await Promise.all(plans.map((plan) => run(plan, millis, context)));
-    return { hosts: [], effect: conclude(runs, resultOf(effect) === true, context) };
+    return { hosts: [], effect: conclude(runs, resultOf(effect) === true, context), faults: [] };
   };
   return {
     touches: apply.touches,

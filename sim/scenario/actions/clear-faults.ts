@@ -3,57 +3,30 @@ import {
   rolesOf,
   rolesSchema,
   supportedOnHosts,
-  type PartlyPortableAction,
+  type PortableAction,
   type Roles,
 } from './action.ts';
-import type { ClusterState } from '../../cluster/cluster-state.ts';
-import type { TargetHost } from '../../engine/fault-target.ts';
-import type { Host } from '../../engine/host.ts';
+import { endFaults, healLinks } from './fault.ts';
 import { hostFault } from './footprint.ts';
 
-const noFaultText = 'no selected host had a fault that it clears';
-
 /**
- * `clear-faults: all` (or a list of roles) clears disk faults and full volumes, restores clock rates, disarms crash points, ends
- * perturbations and disables rare branches. Lost or corrupted data is not restored. Use `heal` for network faults.
+ * `clear-faults: all` ends every fault, but restores no lost data, boots no host and cuts no pause short. With roles, it
+ * ends the faults inside those hosts, and leaves those of the network to `heal`.
  */
-export const clearFaults: PartlyPortableAction<Roles> = {
+export const clearFaults: PortableAction<Roles> = {
   name: 'clear-faults',
   ...hostFault,
   schema: rolesSchema,
   keywords: ['all'],
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),
-  real: {
-    ...supportedOnHosts,
-    perform(value, context) {
-      const hosts = value === 'all' ? context.world.hosts : hostsOf(value, context);
-      const full = hosts.filter(({ isDiskFull }) => isDiskFull === true);
-      for (const host of full) host.setDiskFull(false);
-      const hadFault = freeVolumes(hosts, context.state) || full.length > 0;
-      return { hosts: value === 'all' ? [] : hosts, effect: hadFault || noFaultText, isHarmless: true };
-    },
-  },
+  real: supportedOnHosts,
   perform(value, context) {
-    const hosts = value === 'all' ? context.world.hosts : hostsOf(value, context);
-    const hadFault =
-      freeVolumes(hosts, context.state) || context.world.interceptor !== undefined || hosts.some(hasHadFault);
-    for (const host of hosts) context.world.clearFaults(host);
-    return {
-      hosts: value === 'all' ? [] : hosts,
-      effect: hadFault || noFaultText,
-      isHarmless: true,
-    };
+    const scope = value === 'all' ? value : hostsOf(value, context);
+    const faults = context.faults().filter(({ endedBy }) => scope === 'all' || endedBy === 'clear-faults');
+    const hadFault = endFaults(faults, scope);
+    // As in `heal`, this covers the links that the timeline does not list.
+    const hadLinkFault = scope === 'all' && healLinks(context.world, scope);
+    const effect = hadFault || hadLinkFault || 'no selected host had a fault that it clears';
+    return { hosts: scope === 'all' ? [] : scope, effect, isHarmless: true };
   },
 };
-
-/** Frees the full volumes of the hosts, and reports whether there was one. */
-function freeVolumes(hosts: readonly TargetHost[], { fullClaims }: ClusterState): boolean {
-  const freed = [...fullClaims].filter(([, { node }]) => hosts.some(({ name }) => name === node));
-  for (const [uid] of freed) fullClaims.delete(uid);
-  return freed.length > 0;
-}
-
-function hasHadFault({ disk, clock, points, crashCountdown, powerCuts }: Host): boolean {
-  const hasDiskFault = Object.values(disk.faults).some(Boolean) || disk.hits.counts.size > 0;
-  return hasDiskFault || points.hasFaults || clock.errorMillis > 0 || crashCountdown + powerCuts > 0;
-}

@@ -8,6 +8,7 @@ import {
   signedDurationRangeSchema,
 } from '../../cluster/input/ranges.ts';
 import { internalFault } from './footprint.ts';
+import { insideHosts } from './fault.ts';
 
 interface ClockFault {
   readonly host: Roles;
@@ -90,6 +91,7 @@ export const clock: SimulatedAction<ClockFault> = {
           (hasJumped || (hasNewRate && hostClock.driftMillis > driftMillis + 1)),
       );
     }
-    return { hosts, effect: () => changes.some((hasChanged) => hasChanged()) || 'no running clock changed' };
+    const effect = () => changes.some((hasChanged) => hasChanged()) || 'no running clock changed';
+    return { hosts, effect, faults: [insideHosts(context.world, hosts)] };
   },
 };

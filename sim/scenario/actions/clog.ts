@@ -15,6 +15,7 @@ import {
 } from './path-selector.ts';
 import { trafficEffect } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
+import { onLinks } from './fault.ts';
 
 interface Clog extends PathSelector {
   readonly for?: string;
@@ -45,6 +46,10 @@ export const clog: PortableAction<Clog> = {
       if (millis !== undefined)
         path.addRecurringFault(context.world.schedule(millis, 'unclog', () => path.unclog()));
     }
-    return { hosts, effect: trafficEffect(paths, context.world.now) };
+    return {
+      hosts,
+      effect: trafficEffect(paths, context.world.now),
+      faults: [onLinks(context.world, paths)],
+    };
   },
 };

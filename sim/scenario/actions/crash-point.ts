@@ -9,6 +9,7 @@ import {
 } from '../../cluster/input/ranges.ts';
 import { pendingEffect } from '../effects.ts';
 import { internalFault } from './footprint.ts';
+import { hostsDown, insideHosts } from './fault.ts';
 
 interface CrashAt {
   readonly host: Roles;
@@ -53,6 +54,6 @@ export const crashPoint: SimulatedAction<CrashAt> = {
         });
       });
     }
-    return { hosts, effect };
+    return { hosts, effect, faults: [insideHosts(world, hosts), hostsDown(hosts)] };
   },
 };

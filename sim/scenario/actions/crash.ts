@@ -10,6 +10,7 @@ import {
 } from './action.ts';
 import { countRangeSchema, sampleCount, stepRandom } from '../../cluster/input/ranges.ts';
 import { hostFault } from './footprint.ts';
+import { hostsDown, inParts } from './fault.ts';
 
 interface Crash {
   readonly host: Roles;
@@ -66,7 +67,16 @@ export const crash: PortableAction<Crash | Roles> = {
       if (events === undefined) each.crash({ silently });
       else if (each.isUp) each.crashAfterEvents(sampleCount(events, random));
     }
-    return { hosts, effect };
+    const armed = new Set(events === undefined ? [] : hosts);
+    const countdown = inParts(
+      () => [...armed],
+      ({ name }) => name,
+      (each) => {
+        armed.delete(each);
+        each.crashAfterEvents(undefined);
+      },
+    );
+    return { hosts, effect, faults: [hostsDown(hosts), ...(armed.size > 0 ? [countdown] : [])] };
   },
 };
 

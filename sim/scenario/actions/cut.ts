@@ -1,9 +1,10 @@
 import { either } from '../../cluster/input/schema.ts';
 import { blocksPaths, roleSchema, rolesOf, selectorTest, type PortableAction, type Roles } from './action.ts';
 import { roleText, type Role } from '../../cluster/roles.ts';
-import { cutEffect } from './link-effects.ts';
+import { watchCut } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
 import { isSameHost } from './path-selector.ts';
+import { onLinks } from './fault.ts';
 
 interface OneWay {
   readonly from: Role;
@@ -53,11 +54,12 @@ export const cut: PortableAction<OneWay | Roles> = {
     const { world } = context;
     if (roles(value).length === 1) {
       const group = context.hosts(roles(value)[0]!);
-      return { hosts: group, effect: cutEffect(world, () => world.partition(group)) };
+      const { paths, effect } = watchCut(world, () => world.partition(group));
+      return { hosts: group, effect, faults: [onLinks(world, paths)] };
     }
     const oneWay = !Array.isArray(value);
     const [from, to] = roles(value).map((role) => context.hosts(role));
-    const effect = cutEffect(world, () => {
+    const { paths, effect } = watchCut(world, () => {
       for (const one of from!) {
         for (const other of to!.filter((host) => host !== one)) {
           world.path(one, other).cut(world.now);
@@ -65,7 +67,7 @@ export const cut: PortableAction<OneWay | Roles> = {
         }
       }
     });
-    return { hosts: [...from!, ...to!], effect };
+    return { hosts: [...from!, ...to!], effect, faults: [onLinks(world, paths)] };
   },
 };
 

@@ -55,6 +55,6 @@ export const defragment: SimulatedAction<Defragment> = {
         error: `it serves no requests for ${secondsText(millis, 1)}, to copy ${Math.round(bytes / 1024)} KiB`,
       });
     }
-    return { hosts, effect };
+    return { hosts, effect, faults: [] };
   },
 };

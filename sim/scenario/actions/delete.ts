@@ -71,6 +71,6 @@ export const deleteAction: PortableAction<JsonMap, Deletion> = {
         metadata.deletionTimestamp === undefined ||
         (options.gracePeriodSeconds ?? Infinity) < (metadata.deletionGracePeriodSeconds ?? 0),
     );
-    return { hosts: [], effect: isNew || 'the object was already being deleted' };
+    return { hosts: [], effect: isNew || 'the object was already being deleted', faults: [] };
   },
 };

@@ -92,7 +92,7 @@ export const deploy: PortableAction<Deploy<RawObject, object>, Deploy<Manifest, 
         await error.cleanUp();
       } else context.report(rejectedDeployment(current!, error.message));
     }
-    return { hosts: [], effect };
+    return { hosts: [], effect, faults: [] };
   },
 };
 

@@ -33,6 +33,7 @@ import { allEffects, pendingEffect, type Effect } from '../effects.ts';
 import type { FaultKind } from '../../engine/core/fault-hits.ts';
 import { skippedByLimits } from './fault-limits.ts';
 import { diskFault } from './footprint.ts';
+import { inParts, insideHosts } from './fault.ts';
 
 interface DiskFault {
   readonly host: Roles;
@@ -113,7 +114,12 @@ export const disk: PartlyPortableAction<DiskFault> = {
       const { host, full = false } = value;
       const hosts = hostsOf(host, context);
       for (const each of hosts) each.setDiskFull(full);
-      return { hosts, effect: true, isHarmless: !full };
+      const fault = inParts(
+        () => hosts.filter(({ isDiskFull }) => isDiskFull === true),
+        ({ name }) => name,
+        (each) => each.setDiskFull(false),
+      );
+      return { hosts, effect: true, isHarmless: !full, faults: [fault] };
     },
   },
   perform(value, context) {
@@ -130,7 +136,12 @@ export const disk: PartlyPortableAction<DiskFault> = {
       corrupt(fault, host, context, random);
       if (fault['damage-log'] !== undefined) damageLog(fault['damage-log'], host, context);
     }
-    return { hosts, effect: wasSkipped() ? skippedByLimits : allEffects([exhaustion, effect]), isHarmless };
+    return {
+      hosts,
+      effect: wasSkipped() ? skippedByLimits : allEffects([exhaustion, effect]),
+      isHarmless,
+      faults: [insideHosts(context.world, hosts)],
+    };
   },
 };
 

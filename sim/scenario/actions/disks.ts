@@ -4,6 +4,7 @@ import { hostsOf, roleSchema, rolesOf, rolesSchema, type SimulatedAction, type R
 import { roleText } from '../../cluster/roles.ts';
 import { skippedByLimits } from './fault-limits.ts';
 import { diskFault } from './footprint.ts';
+import { hostsDown } from './fault.ts';
 
 /** `wipe: server-2` cuts the host's power and empties its disk. It restarts with the same flags. */
 export const wipe: SimulatedAction<Roles> = {
@@ -20,7 +21,7 @@ export const wipe: SimulatedAction<Roles> = {
       host.crash();
       host.disk.wipe();
     }
-    return { hosts, effect: !wasSkipped() || skippedByLimits };
+    return { hosts, effect: !wasSkipped() || skippedByLimits, faults: [hostsDown(hosts)] };
   },
 };
 
@@ -52,11 +53,11 @@ export const swapDisks: SimulatedAction<Roles> = {
     const [a, b] = hosts as [Host, Host];
     if (a === b)
       throw new ScenarioError(`cannot swap the disk of ${a.name} with itself; specify two different hosts`);
-    if (!atlas.mayReplace(a) || !atlas.mayReplace(b)) return { hosts, effect: skippedByLimits };
+    if (!atlas.mayReplace(a) || !atlas.mayReplace(b)) return { hosts, effect: skippedByLimits, faults: [] };
     a.crash();
     b.crash();
     a.disk.swap(b.disk);
-    return { hosts, effect: true };
+    return { hosts, effect: true, faults: [hostsDown(hosts)] };
   },
 };
 
@@ -99,6 +100,6 @@ export const oldDisk: SimulatedAction<Roles> = {
       host.crash();
       host.disk.restore();
     }
-    return { hosts, effect: !wasSkipped() || skippedByLimits };
+    return { hosts, effect: !wasSkipped() || skippedByLimits, faults: [hostsDown(hosts)] };
   },
 };

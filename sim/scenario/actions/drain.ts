@@ -19,6 +19,7 @@ import { roleText } from '../../cluster/roles.ts';
 import type { TargetHost } from '../../engine/fault-target.ts';
 import { retry, waitUntil } from '../../cluster/admin/retry.ts';
 import { pendingEffect } from '../effects.ts';
+import type { Fault } from './fault.ts';
 
 const pollMillis = 250;
 
@@ -35,6 +36,9 @@ const nodeOperation = {
     return server && `targets ${roleText(server)}, but only agents are nodes; name an agent`;
   },
 };
+
+/** A cordon disturbs nothing that is running. */
+const cordoned: Fault = { endedBy: 'uncordon', isActive: () => false };
 
 /**
  * `drain: agent-1` acts like `kubectl drain --ignore-daemonsets --delete-emptydir-data --force`. It cordons all
@@ -53,7 +57,7 @@ export const drain: PortableAction<Roles> = {
       await evictPods(victims, context);
       await awaitTermination(name, victims, context);
     }
-    return { hosts, effect: evicted > 0 || 'no selected node had a pod to evict' };
+    return { hosts, effect: evicted > 0 || 'no selected node had a pod to evict', faults: [cordoned] };
   },
 };
 
@@ -92,7 +96,7 @@ async function setUnschedulable<H extends TargetHost>(
       onChange: occur,
     });
   }
-  return { hosts, effect, isHarmless: !unschedulable };
+  return { hosts, effect, isHarmless: !unschedulable, faults: unschedulable ? [cordoned] : [] };
 }
 
 function nodeRef(name: string): ObjectRef<Node> {

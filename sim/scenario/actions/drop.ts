@@ -18,6 +18,7 @@ import {
   validateSelector,
   type PathSelector,
 } from './path-selector.ts';
+import { onLinks } from './fault.ts';
 
 interface Drop extends PathSelector {
   readonly messages?: readonly string[];
@@ -69,6 +70,6 @@ export const drop: SimulatedAction<Drop> = {
       occur();
       return true;
     });
-    return { hosts, effect };
+    return { hosts, effect, faults: [onLinks(world, paths)] };
   },
 };

@@ -27,6 +27,7 @@ export const evict: PortableAction<PodSelector> = {
       effect:
         victims.some(({ metadata }) => metadata.deletionTimestamp === undefined) ||
         'the pod was already terminating',
+      faults: [],
     };
   },
 };

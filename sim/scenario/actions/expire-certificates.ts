@@ -49,13 +49,13 @@ export const expireCertificates: PortableAction<Expiry | Roles> = {
     const hosts = hostsOf(host, context);
     if (repair === false) {
       const expired = hosts.filter(({ commands }) => commands?.leaveCertificatesExpired?.());
-      return { hosts, effect: expired.length > 0 || notJoined };
+      return { hosts, effect: expired.length > 0 || notJoined, faults: [] };
     }
     if (repair === undefined)
       context.notice(
         'also repaired the certificates at once; to see an outage, write {host: HOSTS, repair: false}',
       );
-    return { hosts, effect: (await startRejoin(hosts, context)) || notJoined };
+    return { hosts, effect: (await startRejoin(hosts, context)) || notJoined, faults: [] };
   },
 };
 
@@ -71,7 +71,7 @@ export const rejoin: PortableAction<Roles> = {
   roles: rolesOf,
   async perform(value, context) {
     const hosts = hostsOf(value, context);
-    return { hosts, effect: (await startRejoin(hosts, context)) || notJoined };
+    return { hosts, effect: (await startRejoin(hosts, context)) || notJoined, faults: [] };
   },
 };
 

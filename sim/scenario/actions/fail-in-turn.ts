@@ -61,7 +61,7 @@ export const failInTurn: PortableAction<FailInTurn> = {
       const choices = mostFrequent(worst.flatMap(({ domains }) => domains));
       if (choices.length === 0) {
         if (turn === 0) context.notice(`had no effect, because no ${each} has a pod`);
-        return { hosts: [], effect: turn > 0 || `no ${each} had a pod` };
+        return { hosts: [], effect: turn > 0 || `no ${each} had a pod`, faults: [] };
       }
       const target = choices[random.integer(choices.length)]!;
       for (const { owner, domains } of worst) if (domains.includes(target)) untested.delete(owner);
@@ -77,6 +77,7 @@ export const failInTurn: PortableAction<FailInTurn> = {
     return {
       hosts: [],
       effect: untested.size === 0 || `it stopped before it reached ${untested.size} of the workloads`,
+      faults: [],
     };
   },
 };

@@ -16,6 +16,7 @@ import {
 import type { Timer } from '../../../src/platform/clock.ts';
 import { trafficEffect } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
+import { onLinks } from './fault.ts';
 
 interface Flap extends PathSelector {
   readonly every: string;
@@ -66,6 +67,10 @@ export const flap: PortableAction<Flap> = {
       toggle();
       path.addRecurringFault({ cancel: () => next.cancel() });
     }
-    return { hosts, effect: trafficEffect(paths, context.world.now) };
+    return {
+      hosts,
+      effect: trafficEffect(paths, context.world.now),
+      faults: [onLinks(context.world, paths)],
+    };
   },
 };

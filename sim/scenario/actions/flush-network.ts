@@ -40,6 +40,7 @@ export const flushNetwork: PortableAction<Flush> = {
     return {
       hosts,
       effect: hosts.some(({ commands }) => commands?.flushNetwork !== undefined) || onlyOnRealHosts,
+      faults: [],
     };
   },
 };

@@ -28,6 +28,6 @@ export const halfOpen: SimulatedAction<PathSelector> = {
     const { hosts, paths } = selectPaths(value, context);
     const effect = connectionEffect(paths);
     for (const path of paths) path.forgetConnections();
-    return { hosts, effect };
+    return { hosts, effect, faults: [] };
   },
 };

@@ -6,7 +6,7 @@ import {
   type PortableAction,
   type Roles,
 } from './action.ts';
-import { countFaultyPaths } from './link-effects.ts';
+import { endFaults, healLinks } from './fault.ts';
 import { hostFault } from './footprint.ts';
 
 /**
@@ -21,17 +21,12 @@ export const heal: PortableAction<Roles> = {
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),
   real: supportedEverywhere,
   perform(value, context) {
-    const { world, state } = context;
-    const hadPodFaults = value === 'all' && state.podNetwork.active.size > 0;
-    const before = countFaultyPaths(world);
-    const hosts = value === 'all' ? [] : hostsOf(value, context);
-    if (value === 'all') world.healAll();
-    if (hadPodFaults) state.podNetwork.active.clear();
-    for (const host of hosts) for (const other of world.hosts) world.heal(host, other);
-    const hasHealed =
-      hadPodFaults ||
-      countFaultyPaths(world) < before ||
-      (value === 'all' && world.interceptor !== undefined);
-    return { hosts, effect: hasHealed || 'no selected link had a fault', isHarmless: true };
+    const { world } = context;
+    const scope = value === 'all' ? value : hostsOf(value, context);
+    // Extensions and procedures also cut links, which the timeline does not list.
+    const hadLinkFault = healLinks(world, scope) || (scope === 'all' && world.interceptor !== undefined);
+    const ofNetwork = context.faults().filter(({ endedBy }) => endedBy === 'heal');
+    const effect = endFaults(ofNetwork, scope) || hadLinkFault || 'no selected link had a fault';
+    return { hosts: scope === 'all' ? [] : scope, effect, isHarmless: true };
   },
 };

@@ -26,7 +26,7 @@ export const join: SimulatedAction<string> = {
     const host = context.world.host(value);
     const ca = context.store.hosts.find(({ isUp }) => isUp)?.commands.readCa?.();
     must(host.commands.join)(await createJoinToken(host.name, context, ca));
-    return { hosts: [host], effect: true };
+    return { hosts: [host], effect: true, faults: [] };
   },
 };
 

@@ -39,12 +39,12 @@ export const killContainers: PartlyPortableAction<KillContainers> = {
     ...supportedOnHosts,
     async perform(value, context) {
       const count = await killRealContainers(chooseVictims(value, context), context);
-      return { hosts: [], effect: count > 0 || 'the containers had already exited' };
+      return { hosts: [], effect: count > 0 || 'the containers had already exited', faults: [] };
     },
   },
   perform(value, context) {
     killSimulatedContainers(chooseVictims(value, context), context.world);
-    return { hosts: [], effect: true };
+    return { hosts: [], effect: true, faults: [] };
   },
 };
 

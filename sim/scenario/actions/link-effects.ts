@@ -17,19 +17,26 @@ export function trafficEffect(paths: readonly TargetPath[], nowMillis: number): 
     ) || 'it affected no packet, or was healed at once';
 }
 
-/** Calls `cut`, and returns the effect on the paths that were not cut before. */
-export function cutEffect<H extends TargetHost>(world: FaultTarget<H>, cut: () => void): Effect {
+/** Calls `cut`, and returns the paths that were not cut before, with the effect on them. */
+export function watchCut<H extends TargetHost>(
+  world: FaultTarget<H>,
+  cut: () => void,
+): { readonly paths: readonly TargetPath[]; readonly effect: Effect } {
   const before = new Set(allPaths(world).filter(({ isCut }) => isCut));
   cut();
-  const added = allPaths(world).filter((path) => path.isCut && !before.has(path));
-  return added.length > 0 ? trafficEffect(added, world.now) : 'it selects no link that was still connected';
+  const paths = allPaths(world).filter((path) => path.isCut && !before.has(path));
+  const effect =
+    paths.length > 0 ? trafficEffect(paths, world.now) : 'it selects no link that was still connected';
+  return { paths, effect };
 }
 
-/** Returns the number of paths that have a fault, or had one since they were last healed. */
 export function countFaultyPaths<H extends TargetHost>(world: FaultTarget<H>): number {
-  return allPaths(world).filter(
-    (path) => (path.isBlocked ?? path.isCut) || isDegraded(path) || (path.disturbed?.packets ?? 0) > 0,
-  ).length;
+  return allPaths(world).filter(isFaulty).length;
+}
+
+/** Reports whether the path has a fault, or had one since it was last healed. */
+export function isFaulty(path: TargetPath): boolean {
+  return (path.isBlocked ?? path.isCut) || isDegraded(path) || (path.disturbed?.packets ?? 0) > 0;
 }
 
 export function isDegraded({ faults }: TargetPath): boolean {

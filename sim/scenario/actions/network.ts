@@ -19,6 +19,7 @@ import {
 } from './path-selector.ts';
 import { isDegraded, trafficEffect } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
+import { onLinks } from './fault.ts';
 
 interface NetworkFault extends PathSelector {
   readonly loss?: string;
@@ -74,7 +75,12 @@ export const network: PortableAction<NetworkFault> = {
         faults.bytesPerSecond = sampleBytesPerSecond(fault.bandwidth, random);
       if (fault.slow !== undefined) faults.slowness = sampleNumber(fault.slow, random);
     }
-    if (paths.some(isDegraded)) return { hosts, effect: trafficEffect(paths, context.world.now) };
+    if (paths.some(isDegraded))
+      return {
+        hosts,
+        effect: trafficEffect(paths, context.world.now),
+        faults: [onLinks(context.world, paths)],
+      };
     return { hosts, effect: wasDegraded || 'its values degrade no link', isHarmless: true };
   },
 };

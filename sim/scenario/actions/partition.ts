@@ -1,8 +1,9 @@
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import { blocksPaths, hostsOf, rolesOf, rolesSchema, type PortableAction, type Roles } from './action.ts';
 import { stepRandom } from '../../cluster/input/ranges.ts';
-import { cutEffect } from './link-effects.ts';
+import { watchCut } from './link-effects.ts';
 import { linkFault } from './footprint.ts';
+import { onLinks } from './fault.ts';
 
 const kinds = ['halves', 'uniform', 'isolate', 'bridge', 'ring', 'random'] as const;
 
@@ -43,14 +44,14 @@ export const partition: PortableAction<Partition> = {
     const random = stepRandom('partition', value, context);
     const { first, pairs } = divide(kind, shuffled(hostsOf(host, context), random), random);
     if (pairs.length === 0) context.notice('had no effect, because it has too few hosts');
-    const effect = cutEffect(world, () => {
+    const { paths, effect } = watchCut(world, () => {
       for (const [a, b] of pairs) {
         if (!oneWay) world.cut(a, b);
         else if (random.chance(0.5)) world.path(a, b).cut(world.now);
         else world.path(b, a).cut(world.now);
       }
     });
-    return { hosts: first, effect };
+    return { hosts: first, effect, faults: [onLinks(world, paths)] };
   },
 };
 

@@ -77,7 +77,7 @@ export const patch: PortableAction<JsonMap, Patch> = {
     const operator = { ...context, onChange: occur };
     if (type !== 'json') {
       await patchObject(ref, { ...options, type }, () => body as JsonMap, operator);
-      return { hosts: [], effect };
+      return { hosts: [], effect, faults: [] };
     }
     // A JSON patch that appends to a list would append again in a retry. So it is converted to a merge patch,
     // which is computed again only as long as every attempt was rejected with a conflict.
@@ -94,7 +94,7 @@ export const patch: PortableAction<JsonMap, Patch> = {
       mayHaveApplied ||= !isApiError(error, 'Conflict');
     };
     await patchObject(ref, { ...options, type: 'merge', onError }, patchFor, operator);
-    return { hosts: [], effect };
+    return { hosts: [], effect, faults: [] };
   },
 };
 

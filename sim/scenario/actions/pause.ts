@@ -45,7 +45,12 @@ export const pause: PortableAction<Pause> = {
     const { host, for: duration } = value;
     const random = stepRandom('pause', value, context);
     const hosts = hostsOf(host, context);
-    for (const each of hosts) each.pause(sampleMillis(duration, random));
-    return { hosts, effect: powerEffect(hosts) };
+    const faults = hosts.map((each) => {
+      const millis = sampleMillis(duration, random);
+      const untilMillis = context.world.now + millis;
+      each.pause(millis);
+      return { endedBy: 'time', isActive: () => context.world.now < untilMillis } as const;
+    });
+    return { hosts, effect: powerEffect(hosts), faults };
   },
 };

@@ -23,6 +23,7 @@ import { millisBounds, stepRandom, validateRange } from '../../cluster/input/ran
 import { isAgent } from '../../cluster/roles.ts';
 import { pendingEffect } from '../effects.ts';
 import { internalFault } from './footprint.ts';
+import { insideHosts } from './fault.ts';
 
 export interface PerturbationStep {
   readonly component: string;
@@ -82,7 +83,7 @@ export function perturbationAction<V extends PerturbationStep>(
         resource,
       };
       definition.start(value, selection, context, stepRandom(name, value, context));
-      return { hosts, effect };
+      return { hosts, effect, faults: [insideHosts(context.world, hosts)] };
     },
   };
 }

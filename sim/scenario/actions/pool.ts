@@ -23,6 +23,6 @@ export const pool: SimulatedAction<RawPoolLimits & { readonly name: string }> = 
       ([key, one]) => target.limits[key as keyof typeof changes] !== one,
     );
     target.limits = { ...target.limits, ...changes };
-    return { hosts: [], effect: isNew || 'the pool already had these limits' };
+    return { hosts: [], effect: isNew || 'the pool already had these limits', faults: [] };
   },
 };

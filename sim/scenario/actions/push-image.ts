@@ -30,6 +30,6 @@ export const pushImage: SimulatedAction<{ readonly image: string; readonly from:
   perform({ image, from }, { cloud }) {
     const { effect, occur } = pendingEffect('no container needed the image afterwards');
     cloud.pushes.push({ image, from, onNeeded: occur });
-    return { hosts: [], effect };
+    return { hosts: [], effect, faults: [] };
   },
 };

@@ -6,7 +6,6 @@ import { Member } from '../../../src/etcd/member/member.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import type { Role } from '../../cluster/roles.ts';
 import type { Host } from '../../engine/host.ts';
-import type { World } from '../../engine/world.ts';
 import type { EffectResult } from '../effects.ts';
 import { kvPrefix } from '../workloads/kv-workload.ts';
 import { outcomeOf } from '../workloads/workload.ts';
@@ -45,7 +44,7 @@ export const campaign: SimulatedAction<Roles> = {
         effect = member.campaign() || effect === true || `${host.name} ${reason}`;
       });
     }
-    return { hosts, effect: () => effect };
+    return { hosts, effect: () => effect, faults: [] };
   },
 };
 
@@ -62,7 +61,7 @@ export const moveLeader: SimulatedAction<Role> = {
       throw new ScenarioError(`it selects ${hosts.length} hosts; name one, such as follower[0]`);
     const { id } = memberOf(target, context);
     const [from] = context.hosts('leader') as [Host];
-    if (from === target) return { hosts, effect: `${target.name} was the leader already` };
+    if (from === target) return { hosts, effect: `${target.name} was the leader already`, faults: [] };
     const leader = memberOf(from, context);
     const { term } = leader;
     let failure = `${target.name} did not become the leader`;
@@ -72,11 +71,9 @@ export const moveLeader: SimulatedAction<Role> = {
         failure += `: ${error.message}`;
       }),
     );
-    return { hosts, effect: () => context.store.hasLedAfter(target, term) || failure };
+    return { hosts, effect: () => context.store.hasLedAfter(target, term) || failure, faults: [] };
   },
 };
-
-const putCounts = new WeakMap<World, number>();
 
 /** `put: leader` writes a new value through the member. The checkers treat it as the call of a `kv` client. */
 export const put: SimulatedAction<Roles> = {
@@ -85,14 +82,12 @@ export const put: SimulatedAction<Roles> = {
   schema: rolesSchema,
   roles: rolesOf,
   perform(value, context) {
-    const { world, facts } = context;
+    const { store, facts } = context;
     const hosts = hostsOf(value, context);
     let effect: EffectResult = pendingText;
     for (const host of hosts) {
       const etcd = new LocalEtcdClient(memberOf(host, context));
-      const count = (putCounts.get(world) ?? 0) + 1;
-      putCounts.set(world, count);
-      const client = `put-${count}`;
+      const client = `put-${++store.scriptedPuts}`;
       const operation = { type: 'put', key: `${kvPrefix}0`, value: client } as const;
       host.runTask('put', async () => {
         effect = true;

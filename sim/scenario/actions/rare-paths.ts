@@ -3,6 +3,7 @@ import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from 
 import { stepRandom, sampleFraction, percentRangeSchema } from '../../cluster/input/ranges.ts';
 import { pendingEffect } from '../effects.ts';
 import { internalFault } from './footprint.ts';
+import { insideHosts } from './fault.ts';
 
 interface Rare {
   readonly host: Roles;
@@ -51,6 +52,6 @@ export const rarePaths: SimulatedAction<Rare> = {
         ...(fires === undefined ? {} : { firesProbability: sampleFraction(fires, random) }),
       });
     }
-    return { hosts, effect };
+    return { hosts, effect, faults: [insideHosts(context.world, hosts)] };
   },
 };

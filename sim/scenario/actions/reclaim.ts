@@ -78,7 +78,7 @@ export const reclaim: PortableAction<Reclaim> = {
       context,
     );
     await uncordon.perform(names, withNewTask(context));
-    return { hosts, effect: victims.length > 0 || 'no selected node had a pod' };
+    return { hosts, effect: victims.length > 0 || 'no selected node had a pod', faults: [] };
   },
 };
 

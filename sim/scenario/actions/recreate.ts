@@ -44,7 +44,7 @@ export const recreate: PortableAction<{ readonly pod: string }, NewObject<Pod> |
     const { api, sleep } = context;
     const { effect, occur } = pendingEffect('the run ended before the pod was created again');
     recreatePod(object, name, { api, sleep }).then(occur, (error: unknown) => context.fail(error));
-    return { hosts: [], effect };
+    return { hosts: [], effect, faults: [] };
   },
 };
 

@@ -28,6 +28,6 @@ export const renew: PortableAction<Roles> = {
       context.world.fabric === undefined ||
       hosts.some((host) => !servers.includes(host) || host.commands?.hasInvalidCertificate?.(0) === true);
     for (const host of hosts) host.renewCertificates();
-    return { hosts, effect: isModelled ? processEffect(hosts) : onlyOnRealHosts };
+    return { hosts, effect: isModelled ? processEffect(hosts) : onlyOnRealHosts, faults: [] };
   },
 };

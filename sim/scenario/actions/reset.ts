@@ -30,9 +30,9 @@ export const reset: PortableAction<PathSelector> = {
     if (context.real !== undefined)
       return context.real
         .resetConnections(paths)
-        .then((count) => ({ hosts, effect: count > 0 || noConnectionText }));
+        .then((count) => ({ hosts, effect: count > 0 || noConnectionText, faults: [] }));
     const effect = connectionEffect(paths);
     for (const path of paths) path.resetConnections();
-    return { hosts, effect };
+    return { hosts, effect, faults: [] };
   },
 };

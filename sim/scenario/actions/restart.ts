@@ -7,6 +7,7 @@ import {
   type Roles,
 } from './action.ts';
 import { hostFault } from './footprint.ts';
+import { hostsDown } from './fault.ts';
 
 /** `restart: server-1` boots the host, crashing it first if it is up. */
 export const restart: PortableAction<Roles> = {
@@ -19,6 +20,7 @@ export const restart: PortableAction<Roles> = {
     const hosts = hostsOf(value, context);
     const isHarmless = hosts.every(({ isUp }) => !isUp);
     for (const host of hosts) host.restart();
-    return { hosts, effect: true, isHarmless };
+    const boot = { endedBy: 'time', isActive: hostsDown(hosts).isActive } as const;
+    return { hosts, effect: true, isHarmless, faults: [boot] };
   },
 };

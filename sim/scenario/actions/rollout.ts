@@ -54,7 +54,11 @@ export const rollout: PortableAction<object, Rollout> = {
         ? restarted(context)
         : { ...(await previousTemplate(ref, workload, context)), $patch: 'replace' };
     await patchObject(ref, { type: 'strategic' }, () => ({ spec: { template } }), context);
-    return { hosts: [], effect: specOf(workload)['replicas'] !== 0 || `${refText(ref)} has no replicas` };
+    return {
+      hosts: [],
+      effect: specOf(workload)['replicas'] !== 0 || `${refText(ref)} has no replicas`,
+      faults: [],
+    };
   },
 };
 

@@ -34,7 +34,7 @@ export const scale: PortableAction<Pick<Scale, 'replicas'>, Scale> = {
   async perform({ ref, replicas }, context) {
     const { effect, occur } = pendingEffect(`${ref.name} already had ${replicas} replicas`);
     await setReplicas(ref, replicas, { ...context, onChange: occur });
-    return { hosts: [], effect };
+    return { hosts: [], effect, faults: [] };
   },
 };
 

@@ -40,7 +40,7 @@ export const secretsEncrypt: SimulatedAction<'enable' | 'rotate-keys' | 'wait'> 
       throw new ScenarioError('the servers cannot encrypt; set `secrets-encryption: true` in cluster');
     if (value !== 'wait') {
       await requestUntil(context, 'POST', `${encryptionPath}/${value}`, (status) => status === 200);
-      return { hosts: [], effect: true };
+      return { hosts: [], effect: true, faults: [] };
     }
     let stage = '';
     await requestUntil(context, 'GET', encryptionPath, (status, text) => {
@@ -69,7 +69,7 @@ export const rotateCa: SimulatedAction<'start' | 'force' | 'wait'> = {
         (status) => status === 200,
         startTimeoutMillis,
       );
-      return { hosts: [], effect: true };
+      return { hosts: [], effect: true, faults: [] };
     }
     let stage = '';
     await requestUntil(context, 'GET', rotationPath, (status, text) => {
@@ -79,7 +79,12 @@ export const rotateCa: SimulatedAction<'start' | 'force' | 'wait'> = {
     });
     // The servers reject this while one of them lags, or if the stage has ended.
     if (value === 'force') await requestUntil(context, 'POST', `${skipPath}?stage=${stage}`, () => true);
-    return { hosts: [], effect: stage !== 'none' || 'no rotation was started', isHarmless: value === 'wait' };
+    return {
+      hosts: [],
+      effect: stage !== 'none' || 'no rotation was started',
+      isHarmless: value === 'wait',
+      faults: [],
+    };
   },
 };
 
@@ -106,7 +111,7 @@ export const removeServer: SimulatedAction<Roles> = {
         (status) => status === 200 || status === 404,
       );
     }
-    return { hosts, effect: true };
+    return { hosts, effect: true, faults: [] };
   },
 };
 

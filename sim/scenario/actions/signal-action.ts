@@ -14,6 +14,7 @@ import {
   type Roles,
 } from './action.ts';
 import { hostFault } from './footprint.ts';
+import { hostsDown } from './fault.ts';
 
 type SignalTarget = Roles | { readonly host: Roles };
 
@@ -48,7 +49,7 @@ export function signalAction(
       const hosts = hostsOf(targetOf(value), context);
       const effect = processEffect(hosts);
       for (const host of hosts) send(host);
-      return { hosts, effect };
+      return { hosts, effect, faults: [hostsDown(hosts)] };
     },
   };
 }

@@ -11,6 +11,7 @@ import { backendNames, type BackendName } from '../../engine/core/fault-points.t
 import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type Roles } from './action.ts';
 import { pendingEffect } from '../effects.ts';
 import { internalFault } from './footprint.ts';
+import { insideHosts } from './fault.ts';
 
 interface SlowBackend {
   readonly host: Roles;
@@ -71,6 +72,6 @@ export const slowBackend: SimulatedAction<SlowBackend> = {
       for (const { points } of hosts)
         if (points.backends.get(backend) === fault) points.backends.delete(backend);
     });
-    return { hosts, effect };
+    return { hosts, effect, faults: [insideHosts(context.world, hosts)] };
   },
 };

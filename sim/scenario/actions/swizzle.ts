@@ -10,6 +10,7 @@ import { selectPaths } from './path-selector.ts';
 import { trafficEffect } from './link-effects.ts';
 import type { TargetPath } from '../../engine/fault-target.ts';
 import { linkFault } from './footprint.ts';
+import { onLinks } from './fault.ts';
 
 interface Swizzle {
   readonly host: Roles;
@@ -52,6 +53,10 @@ export const swizzle: PortableAction<Swizzle> = {
         path.addRecurringFault(context.world.schedule(unclogMillis, 'unclog', () => path.unclog()));
       }
     }
-    return { hosts, effect: trafficEffect(clogged, context.world.now) };
+    return {
+      hosts,
+      effect: trafficEffect(clogged, context.world.now),
+      faults: [onLinks(context.world, clogged)],
+    };
   },
 };

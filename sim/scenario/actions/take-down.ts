@@ -85,6 +85,7 @@ export const takeDown: PortableAction<TakeDown> = {
       effect: () =>
         backends.some(({ metadata }) => state.byUid(metadata.uid) === undefined) ||
         `no pod of Service ${name} was removed`,
+      faults: [],
     };
   },
 };

@@ -65,6 +65,7 @@ export const upgradeNodes: PortableAction<{ readonly within?: string }> = {
         return {
           hosts: [],
           effect: left.size === 0 || `a blocked drain kept it from ${left.size} of the nodes`,
+          faults: [],
         };
       // One workload that blocks a drain must not hide what it does to the others.
       for (const pod of podsOn(host)) blocked.add(ownerOf(pod));
@@ -74,6 +75,7 @@ export const upgradeNodes: PortableAction<{ readonly within?: string }> = {
     return {
       hosts: [],
       effect: left.size === 0 ? effect : `it stopped before it reached ${left.size} of the nodes`,
+      faults: [],
     };
   },
 };

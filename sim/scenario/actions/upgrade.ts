@@ -32,7 +32,7 @@ function installAction(name: string, release: Release): PortableAction<Roles> {
         hosts.some((host) => host.release !== release) ||
         `the hosts already had the ${release} release, so ${onlyOnRealHosts}`;
       for (const host of hosts) host.install(release);
-      return { hosts, effect };
+      return { hosts, effect, faults: [] };
     },
   };
 }

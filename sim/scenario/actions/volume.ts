@@ -9,6 +9,7 @@ import { roleText, type PodSelector } from '../../cluster/roles.ts';
 import { pendingEffect } from '../effects.ts';
 import { podSelectorProperties, supportedOnHosts, type PortableAction } from './action.ts';
 import { hostFault } from './footprint.ts';
+import { inParts } from './fault.ts';
 
 type VolumeFault = PodSelector & { readonly full: boolean };
 
@@ -56,6 +57,11 @@ export const volume: PortableAction<VolumeFault> = {
       const earlier = state.fullClaims.get(uid);
       state.fullClaims.set(uid, { node, onWrite: () => (earlier?.onWrite(), occur()) });
     }
-    return { hosts: [], effect: real === undefined ? effect : true };
+    const fault = inParts(
+      () => claims.filter(({ uid }) => state.fullClaims.has(uid)),
+      ({ node }) => node,
+      ({ uid }) => state.fullClaims.delete(uid),
+    );
+    return { hosts: [], effect: real === undefined ? effect : true, faults: [fault] };
   },
 };

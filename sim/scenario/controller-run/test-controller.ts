@@ -15,7 +15,7 @@ import { findStalledWork } from './stalled-work.ts';
 import { connectWebhooks, keepingUrls, withConversions } from './webhooks.ts';
 import { GuestError } from '../../cluster/guests/guest-error.ts';
 import type { SimulatedAction, SimulationContext } from '../actions/action.ts';
-import { heal } from '../actions/heal.ts';
+import { healLinks } from '../actions/fault.ts';
 import { network } from '../actions/network.ts';
 import { reset } from '../actions/reset.ts';
 import { clock } from '../actions/clock.ts';
@@ -91,7 +91,11 @@ export const testController: SimulatedAction<ControllerStep, ControllerStep<Prep
       assert(record.violation === undefined, () => record.violation!.message);
       if (record.error !== undefined) throw new ScenarioError(record.error);
     }
-    return { hosts: [], effect: record.ineffective.length === 0 || 'a fault of its plan did not happen' };
+    return {
+      hosts: [],
+      effect: record.ineffective.length === 0 || 'a fault of its plan did not happen',
+      faults: [],
+    };
   },
 };
 
@@ -177,6 +181,6 @@ async function disrupt(
   else if (disruption === 'packet-loss') await network.perform({ host, loss: '10%' }, aimed);
   else await clock.perform({ host, jump: `${millis}ms` }, aimed);
   await context.sleep(millis);
-  await heal.perform(host, aimed);
+  healLinks(context.world, [own]);
   return true;
 }

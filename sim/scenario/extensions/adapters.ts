@@ -216,6 +216,7 @@ export function adaptAction(name: string, definition: () => user.Action): Action
       return {
         hosts: Array.isArray(result) ? unwrapHosts(result) : [],
         effect: () => resultOf(allEffects([effect, ...stepEffects])),
+        faults: [],
       };
     },
   };

@@ -28,6 +28,7 @@ import type {
   Recording,
 } from './recording.ts';
 import { isAgent } from '../../cluster/roles.ts';
+import type { Fault } from '../actions/fault.ts';
 
 /** Maximum number of records of each kind, which keeps the HTML page usable. */
 const recordsMax = 200_000;
@@ -206,10 +207,17 @@ export class Recorder implements Checker, PacketListener {
   }
 
   /** Records a completed timeline step. */
-  step(action: string, hosts: readonly TargetHost[], index = -1): void {
+  step(action: string, hosts: readonly TargetHost[], index = -1, faults: readonly Fault[] = []): void {
     const at = this.#world.now;
     const targets = hosts.map(({ name }) => this.#index(name));
-    this.#steps.push({ at, action, ...(index >= 0 && { index }), hosts: targets });
+    const endedBy = [...new Set(faults.map((fault) => fault.endedBy))];
+    this.#steps.push({
+      at,
+      action,
+      ...(index >= 0 && { index }),
+      hosts: targets,
+      ...(faults.length > 0 && { endedBy }),
+    });
     for (const host of hosts) this.#recordPower(at, host);
   }
 

@@ -151,6 +151,8 @@ export interface RecordedStep {
   /** The position in the timeline. A part of a step has none. */
   readonly index?: number;
   readonly hosts: readonly number[];
+  /** The actions that end the faults of the step. */
+  readonly endedBy?: readonly string[];
 }
 
 /**

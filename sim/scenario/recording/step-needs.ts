@@ -2,23 +2,14 @@
 
 import { roleText } from '../../cluster/roles.ts';
 import type { Step } from '../scenario.ts';
+import type { RecordedStep } from './recording.ts';
 
 /** For each step, groups of earlier steps. It needs at least one step of every group. */
 export type StepNeeds = readonly (readonly (readonly number[])[])[];
 
-/** The actions that end a fault, with the actions whose faults they end. */
-const ended: Readonly<Record<string, (step: Step) => boolean>> = {
-  restart: ({ action }) => ['crash', 'kill', 'terminate', 'crash-point', 'wipe'].includes(action.name),
-  heal: ({ action, written }) =>
-    ['cut', 'partition', 'drop', 'chaos'].includes(action.name) ||
-    action.touches(written).requests === 'connections',
-  'clear-faults': ({ action, written }) =>
-    action.name === 'volume' || action.touches(written).requests === 'internals',
-  uncordon: ({ action }) => ['cordon', 'drain'].includes(action.name),
-};
-
-/** A step needs the one that defines a name which it uses, and one of the faults that it ends. */
-export function stepNeedsOf(timeline: readonly Step[]): StepNeeds {
+/** A step needs the one that defines a name which it uses, and one of the faults that it ends in the recorded run. */
+export function stepNeedsOf(timeline: readonly Step[], recorded: readonly RecordedStep[]): StepNeeds {
+  const endedBy = new Map(recorded.map((step) => [step.index, step.endedBy]));
   const rolesOf = ({ action, value, as }: Step): readonly string[] => [
     ...action.roles(value).map(roleText),
     ...(as === undefined ? [] : [as]),
@@ -31,7 +22,11 @@ export function stepNeedsOf(timeline: readonly Step[]): StepNeeds {
     const since = earlier.findLast(
       (j) => timeline[j]!.action === step.action && rolesOf(timeline[j]!).join() === roles.join(),
     );
-    const faults = earlier.filter((j) => j > (since ?? -1) && ended[step.action.name]?.(timeline[j]!));
+    const { name } = step.action;
+    const actsAs = name === 'clear-faults' && step.value === 'all' ? [name, 'heal'] : [name];
+    const faults = earlier.filter(
+      (j) => j > (since ?? -1) && endedBy.get(j)?.some((one) => actsAs.includes(one)),
+    );
     const sameHosts = faults.filter((j) => rolesOf(timeline[j]!).some((role) => roles.includes(role)));
     return [...names.map((j) => [j]), sameHosts.length > 0 ? sameHosts : faults].filter(
       (group) => group.length > 0,

@@ -41,6 +41,7 @@ const timeline: readonly (readonly [action: string, value: unknown])[] = [
 async function storm(seed: number, runOn: Engine) {
   const world = new World({ seed, engine: runOn, trace: { keepEvents: true } });
   const hosts = names.map((name) => world.addHost(name));
+  const injected = [];
   const context: SimulationContext = {
     world,
     api: {} as ApiClient,
@@ -49,6 +50,7 @@ async function storm(seed: number, runOn: Engine) {
     hosts: (role) => (role === 'servers' ? hosts : [world.host(role)]),
     sleep: async () => {},
     objects: [],
+    faults: () => injected,
   };
   for (const host of hosts) {
     host.boot(async ({ network, disk, clock, random, faults }) => {
@@ -80,7 +82,9 @@ async function storm(seed: number, runOn: Engine) {
   }
   for (const [i, [name, value]] of timeline.entries()) {
     world.schedule(100 + 50 * i, name, () => {
-      void actions.find((action) => action.name === name)!.perform(value, context);
+      injected.push(
+        ...(actions.find((action) => action.name === name)!.perform(value, context).faults ?? []),
+      );
     });
   }
   const result = await world.run({ forMillis: 2000 });

@@ -28,6 +28,7 @@ function createContext(count = 4, seed = 1) {
   for (const host of hosts) host.boot();
   const servers = hosts.slice(0, -1);
   world.atlas.protect(servers);
+  const faults = [];
   const context: SimulationContext = {
     world,
     api: {} as ApiClient,
@@ -37,12 +38,15 @@ function createContext(count = 4, seed = 1) {
     hosts: (role) => (role === 'servers' ? servers : [world.host(role)]),
     notice: () => {},
     sleep: async () => {},
+    faults: () => faults,
   };
   return { world, hosts, servers, on: context };
 }
 
 function perform(name: string, value: unknown, context: SimulationContext): readonly Host[] {
-  return actions.find((one) => one.name === name)!.perform(value, context).hosts as readonly Host[];
+  const { hosts, faults = [] } = actions.find((one) => one.name === name)!.perform(value, context);
+  context.faults().push(...faults);
+  return hosts;
 }
 
 /** Lists the paths that match a predicate. `ab` is the path from a to b. */

@@ -52,6 +52,7 @@ async function setUp() {
     world.schedule(0, 'test', () => void start());
     expect((await world.run({ forMillis })).failure).toBeUndefined();
   };
+  const injected = [];
   return {
     world,
     host,
@@ -66,11 +67,10 @@ async function setUp() {
           world,
           state: new ClusterState(),
           hosts: () => [host],
+          faults: () => injected,
         } as unknown as SimulationContext;
-        void action.perform(
-          typeof value === 'string' ? value : { component: 'scheduler', ...value },
-          context,
-        );
+        const given = typeof value === 'string' ? value : { component: 'scheduler', ...value };
+        injected.push(...(action.perform(given, context).faults ?? []));
       }),
     async create(names: string, ref = configMaps) {
       for (const name of names) {

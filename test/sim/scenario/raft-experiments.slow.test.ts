@@ -5,6 +5,7 @@ import { parse, stringify } from 'yaml';
 import { MetricDistributions } from '../../../sim/checks/metrics/distribution.ts';
 import { RunMeters } from '../../../sim/checks/metrics/run-meters.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
+import { recordSimulation } from '../../../sim/scenario/simulation.ts';
 import { stepNeedsOf, withDependents } from '../../../sim/scenario/recording/step-needs.ts';
 import { simulate, simulateTwice } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine/engine.ts';
@@ -122,7 +123,7 @@ describe('the steps of an experiment', () => {
     expect(untested).toEqual([expect.stringContaining(reason)]);
   });
 
-  it('are removed with the faults on which they depend', () => {
+  it('are removed with the faults on which they depend', async () => {
     const steps = [
       'crash: leader, as: lost',
       'cut: server-2',
@@ -131,7 +132,10 @@ describe('the steps of an experiment', () => {
       'heal: all',
     ];
     const timed = [...steps, 'restart: server-3'].map((step) => `{at: +1s, ${step}}`);
-    const needs = stepNeedsOf(scenarioOf(textOf('store: 5', timed)).timeline);
+    const text = textOf('store: 5', timed);
+    const scenario = scenarioOf(text);
+    const recording = await recordSimulation(scenario, text, { seed: 1, engine });
+    const needs = stepNeedsOf(scenario.timeline, recording.steps);
     const without = (...removed: number[]) => [...withDependents(needs, new Set(removed))];
     expect([without(0), without(1), without(2), without(3)]).toEqual([[0, 3], [1, 4], [2, 5], [3]]);
   });

@@ -57,6 +57,7 @@ describe('actions', () => {
       hosts: (role) => [world.host(role)],
       objects: [],
       sleep: async () => {},
+      faults: () => [],
     };
   }
 
