@@ -1,8 +1,10 @@
 import { randomInt } from 'node:crypto';
 
 import { UserError } from '../../src/base/user-error.ts';
-import { integerOption } from '../../src/host/options.ts';
+import { integerOption, timeOption, usageError } from '../../src/host/options.ts';
 
+/** The value of `--seed` and `--seeds` if neither is given. A command that needs several seeds starts at this one. */
+export const defaultSeed = '1';
 /** This many seeds take months on one machine, so a larger range is probably a typo. */
 const seedsMax = 100_000_000;
 /** Far below `firstComponentSeed`, which the stores and clusters of a search must not reach. */
@@ -63,23 +65,29 @@ export function seedCount(seeds: Seeds | readonly number[]): number {
   return Math.max(0, Math.ceil((to - from - index + 1) / of));
 }
 
+/** Parses the value of `--seed`. @throws UserError (exit code 2) */
+export function parseSeed(text = defaultSeed): number {
+  const { from, to } = matchSeeds(text);
+  if (from === to) return from;
+  throw usageError(
+    `invalid --seed ${JSON.stringify(text)}: expected an integer from 0 to ${Number.MAX_SAFE_INTEGER}`,
+  );
+}
+
 function parseRange(range: string): { readonly from: number; readonly to: number } {
-  const match = /^(\d+)\.\.(\d+)$/.exec(range);
-  const [from, to] = [Number(match?.[1]), Number(match?.[2])];
-  if (!(from <= to && Number.isSafeInteger(to) && to - from < seedsMax)) {
-    throw new UserError(
-      `invalid --seeds ${JSON.stringify(range)}: expected a range of at most ${seedsMax} seeds from low to high, such as 1..100`,
-      { exitCode: 2 },
-    );
-  }
-  return { from, to };
+  const { from, to } = matchSeeds(range);
+  if (from <= to && to - from < seedsMax) return { from, to };
+  throw usageError(
+    `invalid --seeds ${JSON.stringify(range)}: expected a range of at most ${seedsMax} seeds from low to high, such as 1..100, or one seed`,
+  );
+}
+
+/** Parses `FROM..TO`, or one seed. `to` is NaN if the text is invalid. */
+function matchSeeds(text: string): { readonly from: number; readonly to: number } {
+  const [, from, to = from] = /^(\d+)(?:\.\.(\d+))?$/.exec(text) ?? [];
+  return { from: Number(from), to: Number.isSafeInteger(Number(to)) ? Number(to) : Number.NaN };
 }
 
 export function parseMinutes(text: string): number {
-  const minutes = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-  if (minutes > 0) return minutes;
-  throw new UserError(
-    `invalid --minutes ${JSON.stringify(text)}: expected a positive number such as 10 or 0.5`,
-    { exitCode: 2 },
-  );
+  return timeOption('--minutes', text, 'minutes', 0.000_01, 1_000_000);
 }

@@ -12,7 +12,7 @@ const replayGroups: Groups = {
   Faults: 'faults failure-rate outages repair-time checkpoint-interval checkpoint-cost',
 };
 const comparisonGroups: Groups = {
-  'Common options': 'policies trace cluster load seeds out',
+  'Common options': 'policies trace cluster load seeds seed out',
   Output: 'metrics late-after json statistics-json',
   ...replayGroups,
 };
@@ -51,7 +51,7 @@ const leadingGroups: Readonly<Record<string, Groups>> = {
   },
   'bench compare': comparisonGroups,
   'bench whatif': {
-    'Common options': 'at swap remove add policies trace cluster load seeds',
+    'Common options': 'at swap remove add policies trace cluster load seeds seed',
     Output: 'out late-after json',
     ...replayGroups,
   },

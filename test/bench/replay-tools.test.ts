@@ -81,7 +81,9 @@ describe('the options of the model', () => {
       speedModel: { gpuSpeed: { A100: 2 }, jobs: [{ labels: { a: 'b' }, rackSlowdown: 3 }] },
     });
     expect(() => parseModelOptions({ preemption: 'pause' })).toThrow('expected restart or keep');
-    expect(() => parseModelOptions({ preemptionOverhead: -1 })).toThrow('expected a number of seconds');
+    expect(() => parseModelOptions({ preemptionOverhead: -1 })).toThrow(
+      'invalid --preemption-overhead "-1": expected seconds, or a duration',
+    );
   });
 
   it.each([

@@ -187,6 +187,7 @@ describe('bench sweep', () => {
     ['- fcfs', '- ./mine.ts(k=1)', /:7: .* would run twice/],
     ['$k', '$j', /:7: unknown parameter \$j/],
     ['$k', '1', /:9: parameter k is not used/],
+    ['1..2', '10', /:10: seeds is one number/],
     ['1..2', 'ten', /:10: invalid --seeds "ten"/],
     ['1..2', '1..20000', /:10: the experiment has more than 100000 runs/],
     ['[wait]', '[wait]\non: [sim, lvie]', /:12: invalid --on "lvie"/],

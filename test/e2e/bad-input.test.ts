@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -19,6 +19,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { joinImageStore } from '../../src/host/images/join-store.ts';
+import { parseTime } from '../../src/host/options.ts';
 import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 import { drydock, eventually, runCommand } from './live-cluster.ts';
@@ -158,6 +159,112 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all(started.map(stop));
   rmSync(directory, { recursive: true, force: true });
+});
+
+describe.concurrent('the flags for seeds and times', () => {
+  const flagsOf = ({ path, options, commands }) => [
+    ...options
+      .filter(({ group }) => group)
+      .map((option) => ({ ...option, path: path.replace('drydock ', '') })),
+    ...commands.flatMap(flagsOf),
+  ];
+  const described = execFileSync(process.execPath, [drydock, 'describe-commands'], { maxBuffer: 2 ** 24 });
+  const flags = flagsOf(JSON.parse(described));
+  const nameOf = ({ path, term }) => `${path} ${term.split(' ')[0]}`;
+  const seedFlags = flags.filter(({ term }) => /^--seeds? /.test(term));
+
+  const url = (offset: number) => `http://127.0.0.1:${basePort + offset}`;
+  const application = resolve(scenarios, '../examples/outages/no-budget/fixed.yaml');
+  const operator = resolve(scenarios, '../examples/typescript-operator');
+  writeFileSync(
+    join(directory, 'audit.yaml'),
+    '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}',
+  );
+  /** What each command needs before it parses the flag. */
+  const needed = {
+    agent: '--data-dir flags --check-config',
+    apiserver: `--cert-dir flags --data-dir flags/store --bind-address 127.0.0.1 --secure-port ${basePort + 7} --audit-log-path flags.log --audit-policy-file audit.yaml`,
+    'bench fgd': '--trace .',
+    'bench plan': 'dump.json',
+    'bench sweep': 'leader-crash --out flags',
+    'bench trace': 'synthetic',
+    'bench whatif': '--at 1 --swap best-fit --policies fgd',
+    check: '--cluster',
+    etcd: `--data-dir flags --listen-client-urls ${url(8)} --advertise-client-urls ${url(8)} --listen-peer-urls ${url(9)}`,
+    server: '--data-dir flags --check-config',
+    sim: 'leader-crash',
+    'sim history': 'leader-crash',
+    'sim replay': 'leader-crash',
+    'sim shrink': 'leader-crash',
+    'sim test': application,
+    'sim test --controller': `${operator}/src/main.ts ${operator}/manifests`,
+    'sim view': 'leader-crash',
+  };
+  /** Commands share some definitions, and one run of each is enough. */
+  const distinct = (all) =>
+    [...new Map(all.map((one) => [one.term + one.description, one])).values()].map(nameOf);
+  const reject = (name: string, value: string) => {
+    const path = name.slice(0, name.lastIndexOf(' '));
+    const words = [path, needed[path] ?? [], name.slice(path.length + 1), value].flat();
+    return expectFailure(2, words.join(' ').split(' '));
+  };
+
+  it('have the same placeholders, and defaults that start at seed 1', () => {
+    expect(new Set(seedFlags.map(({ term }) => term))).toEqual(new Set(['--seed <n>', '--seeds <from..to>']));
+    expect(
+      seedFlags.filter(({ description }) => /required|default: (?!1\b|one for each)/.test(description)),
+    ).toEqual([]);
+    for (const { path } of seedFlags) expect(seedFlags.map(nameOf)).toContain(`${path} --seed`);
+  });
+
+  it.each(distinct(seedFlags))('%s has the common parser', async (name) => {
+    const expected = name.endsWith('seeds') ? 'a range of at most .* or one seed' : 'an integer from 0 to';
+    expect(await reject(name, '2..x')).toMatch(new RegExp(`invalid --seeds? "2..x": expected ${expected}`));
+  });
+
+  it('declare a time or a duration wherever the name or the help suggests one', () => {
+    const name =
+      /\b(time|timeout|frequency|interval|period|ttl|delay|duration|deadline|grace|maxage|after|wait) <|<(m|s|ms|h)>/;
+    const unit =
+      /\b(milliseconds|seconds|minutes|hours|days)[ >]+(<|$)|\b(in|of|many) (milliseconds|seconds|minutes|hours|days)\b|^how long/;
+    const others = flags.filter(
+      ({ term, description }) =>
+        /<(?!time>|duration>)/.test(term) && (name.test(term) || unit.test(term) || unit.test(description)),
+    );
+    expect([...new Set(others.map(({ term }) => term))]).toEqual([
+      // Their values are more than a time.
+      '--eviction-soft-grace-period <signal=duration>',
+      '--auto-compaction-retention <text>',
+      '--log-rotation-config-json <text>',
+    ]);
+  });
+
+  it.each(distinct(flags.filter(({ term }) => term.endsWith('<time>'))))(
+    '%s accepts a duration',
+    async (name) => {
+      expect(await reject(name, 'soon')).toMatch(/"soon": expected .*a duration such as/);
+    },
+  );
+
+  it.each([
+    ['90', ['seconds', 1, 3600], 90],
+    ['1m30s', ['seconds', 1, 3600], 90],
+    ['90s', ['minutes', 1, 60], 1.5],
+    ['0.5', ['hours', 0, 1], 0.5],
+    ['48h', ['days', 0, 9], 2],
+    ['1s', ['milliseconds', 1, 5000], 1000],
+    ...['1500ms', '1.5', '2h', '0s', '-1s', '', '1e2'].map((text) => [text, ['seconds', 1, 3600], undefined]),
+  ])('parse %j in %j as %s', (text, range, value) => expect(parseTime(text, range)).toBe(value));
+
+  it('select the same run with --seed 3, --seeds 3 and --seeds 3..3', async () => {
+    const replay = 'bench replay --trace synthetic,jobs=20 --policies fcfs --jobs 1 --json';
+    const outputs = await Promise.all(
+      ['--seed 3', '--seeds 3', '--seeds 3..3'].map((flag) => run(...`${replay} ${flag}`.split(' '))),
+    );
+    expect(outputs.map(({ stdout, stderr }) => stdout.match(/"seed": \d+/g) ?? stderr)).toEqual(
+      outputs.map(() => ['"seed": 3']),
+    );
+  });
 });
 
 describe.concurrent('usage errors', () => {

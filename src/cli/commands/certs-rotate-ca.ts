@@ -10,7 +10,7 @@ import {
 } from '../../cluster/ca-rotation/rotation-api.ts';
 import { RotationClient } from '../../host/admin/ca-rotation.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
-import { integerOption, usageError } from '../../host/options.ts';
+import { timeOption, usageError } from '../../host/options.ts';
 import { tokenFiles } from '../../host/server/join-instructions.ts';
 import { kubeconfigFile } from '../../host/server/server-files.ts';
 
@@ -47,12 +47,12 @@ export function addRotateCaCommand(certs: Command): void {
       'stop once both CAs are trusted, so that you can restart pods that read ca.crt only once',
     )
     .option(
-      '--grace <seconds>',
-      `how long old tokens stay valid after pods have new ones (default: ${graceSecondsDefault})`,
+      '--grace <time>',
+      `how many seconds old tokens stay valid after pods have new ones (default: ${graceSecondsDefault})`,
     )
     .option(
-      '--timeout <seconds>',
-      'how long to wait for hosts that make no progress',
+      '--timeout <time>',
+      'how many seconds to wait for hosts that make no progress',
       String(timeoutSecondsDefault),
     )
     .option('--force', 'after the timeout, continue without the nodes that have not caught up')
@@ -85,8 +85,9 @@ async function rotate(
   directory: string,
   { grace, timeout, pause = false, force = false }: RotateOptions,
 ): Promise<void> {
-  const graceSeconds = grace === undefined ? undefined : integerOption('--grace', grace, 0, graceSecondsMax);
-  const timeoutMillis = 1000 * integerOption('--timeout', timeout, 1, graceSecondsMax);
+  const graceSeconds =
+    grace === undefined ? undefined : timeOption('--grace', grace, 'seconds', 0, graceSecondsMax);
+  const timeoutMillis = 1000 * timeOption('--timeout', timeout, 'seconds', 1, graceSecondsMax);
   const client = new RotationClient(directory);
   const isNew = ['none', 'complete'].includes((await client.status()).stage);
   await client.startOrResume(graceSeconds, pause);

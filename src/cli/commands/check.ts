@@ -7,7 +7,7 @@ import { checkHost } from '../../host/admin/host-checks.ts';
 import { parseLabelSelector } from '../../api/meta/selector.ts';
 import { checkCluster } from '../../host/admin/cluster-check/check-cluster.ts';
 import type { ClusterLocation } from '../../host/admin/cluster-status.ts';
-import { integerOption, usageError } from '../../host/options.ts';
+import { timeOption, usageError } from '../../host/options.ts';
 import { addKubeconfigOptions, clusterDefaultHelp } from '../flags/administrator-option.ts';
 import { interruptibly } from '../interruptibly.ts';
 import { requireLinux } from '../system-support.ts';
@@ -44,7 +44,7 @@ export function addCheckCommand(program: Command): void {
       '--selector <labels>',
       'with --cluster: start pods only on the nodes that match this label selector',
     )
-    .option('--timeout <seconds>', 'with --cluster: maximum time for each step', '60')
+    .option('--timeout <time>', 'with --cluster: maximum time in seconds for each step', '60')
     .action(async (options: CheckOptions) => {
       const isCluster = options.cluster !== undefined;
       const findings = await (isCluster ? runClusterCheck(options) : runHostCheck(options, command));
@@ -76,7 +76,7 @@ function runClusterCheck(options: CheckOptions): Promise<readonly Finding[]> {
   const selector = parseLabelSelector(options.selector ?? '');
   if (!selector.ok)
     throw usageError(`invalid --selector ${JSON.stringify(options.selector)}: ${selector.error}`);
-  const timeoutMillis = 1000 * integerOption('--timeout', options.timeout, 1, 3600);
+  const timeoutMillis = 1000 * timeOption('--timeout', options.timeout, 'seconds', 1, 3600);
   return interruptibly('the check', (signal) => checkCluster({ ...options, timeoutMillis }, signal));
 }
 

@@ -6,7 +6,7 @@ import { connectCommand } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
-import { integerOption } from '../../host/options.ts';
+import { timeOption } from '../../host/options.ts';
 import { consoleAccount, createConsoleToken } from '../../host/admin/console-token.ts';
 import { selectKubeconfig, type ClusterFlags } from '../../host/kubeconfig/select-cluster.ts';
 
@@ -16,7 +16,7 @@ export function addConsoleCommand(program: Command): void {
   addAdministratorOption(program.command('console'))
     .description('print the URL of the web console and a read-only token for it')
     .option('--data-dir <dir>', 'data directory of a local cluster')
-    .option('--hours <n>', 'token lifetime in hours', '12')
+    .option('--hours <time>', 'token lifetime in hours', '12')
     .addHelpText(
       'after',
       `
@@ -28,7 +28,7 @@ Examples:
   kubectl delete serviceaccount ${name} -n ${namespace}     revoke all console tokens`,
     )
     .action(async (options: ClusterFlags & { dataDir?: string; hours: string }) => {
-      const seconds = integerOption('--hours', options.hours, 1, 8760) * 3600;
+      const seconds = Math.round(timeOption('--hours', options.hours, 'hours', 0.25, 8760) * 3600);
       const { client, serverUrl } = connectCommand(selectKubeconfig(options), 'drydock-console');
       try {
         const token = await createConsoleToken(client, seconds);

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { integerOption } from '../../host/options.ts';
+import { timeOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
 import { serverTokenPath } from '../../host/backup/backup-api.ts';
 import {
@@ -30,7 +30,11 @@ export function addTokenCommand(program: Command): void {
       .command('create')
       .description('create a join token and print the commands to run on the new host')
       .option('--server', 'create a token for a server instead of an agent')
-      .option('--hours <n>', 'token lifetime in hours; 0 means it never expires', String(tokenHoursDefault))
+      .option(
+        '--hours <time>',
+        'token lifetime in hours; 0 means it never expires',
+        String(tokenHoursDefault),
+      )
       .option('--quiet', 'print only the token, for scripts'),
   )
     .addHelpText(
@@ -41,7 +45,7 @@ Examples:
   drydock token create --server --hours 1  for a server; keep it secret, because it gives access to the cluster's keys`,
     )
     .action(async (options: AdministratorOptions & { server?: boolean; hours: string; quiet?: boolean }) => {
-      const hours = integerOption('--hours', options.hours, 0, 87_600);
+      const hours = timeOption('--hours', options.hours, 'hours', 0, 87_600);
       const { client, ca, serverUrl } = connectAsAdministrator(options);
       const joiner = options.server === true ? 'server' : 'agent';
       const text = formatJoinToken(await createJoinToken(client, { ca, joiner, hours }));

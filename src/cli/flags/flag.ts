@@ -8,7 +8,7 @@
  * - `ignored`: drydock has nothing for it to change. Setting it logs a warning.
  * - `unsupported`: the user relies on a missing feature. Startup fails with the reason and an alternative.
  */
-export type FlagKind = 'text' | 'switch' | 'duration' | 'count' | 'list';
+export type FlagKind = 'text' | 'switch' | 'duration' | 'time' | 'count' | 'list';
 
 export interface Flag<Name extends string = string> {
   readonly name: Name;
@@ -43,6 +43,8 @@ function flagsOfKind<Default extends Flag['default'] = string | undefined>(kind:
 export const text = flagsOfKind('text');
 export const toggle = flagsOfKind<boolean>('switch');
 export const duration = flagsOfKind('duration');
+/** Defines a flag that is a bare number upstream, and here also accepts a duration. */
+export const time = flagsOfKind('time');
 export const count = flagsOfKind('count');
 /** Defines a flag with comma-separated values. Repeating the flag appends to the list. */
 export const list = flagsOfKind('list');

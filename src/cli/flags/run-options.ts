@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 
-import { integerOption } from '../../host/options.ts';
+import { timeOption } from '../../host/options.ts';
 import type { ClusterFlags } from '../../host/supervisor/choose-plan.ts';
 
 export interface RunOptions extends ClusterFlags {
@@ -17,12 +17,12 @@ export interface RunOptions extends ClusterFlags {
 }
 
 export function addTimeoutOption(command: Command): Command {
-  return command.option('--timeout <seconds>', 'maximum time for the cluster to become ready', '60');
+  return command.option('--timeout <time>', 'maximum time in seconds for the cluster to become ready', '60');
 }
 
 /** Returns the value of `--timeout` in milliseconds. @throws UserError */
 export function parseTimeout(text: string): number {
-  return integerOption('--timeout', text, 1, 3600) * 1000;
+  return timeOption('--timeout', text, 'seconds', 1, 3600) * 1000;
 }
 
 export function addRunOptions(command: Command): Command {

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 
 import { parseDurationMillis } from '../../base/duration.ts';
 import { parseIp } from '../../base/ip.ts';
-import { parseInteger } from '../../host/options.ts';
+import { describeTime, parseInteger, parseTime, type TimeRange } from '../../host/options.ts';
 
 export interface ValueType<T> {
   /** The name of the value in the help, such as `port` in `--port <port>`. */
@@ -55,6 +55,11 @@ export function integer(min: number, max: number, placeholder = 'n'): ValueType<
     expected: `an integer from ${min} to ${max}`,
     parse: (value) => parseInteger(value, min, max),
   };
+}
+
+/** A bare number or a duration. The parsed value is in the unit of the range. */
+export function time(...range: TimeRange): ValueType<number> {
+  return { placeholder: 'time', expected: describeTime(range), parse: (value) => parseTime(value, range) };
 }
 
 export const port = integer(1, 65_535, 'port');

@@ -224,7 +224,7 @@ describe('real Kubernetes', { ...requires('kubernetes', 'etcd'), timeout: 600_00
     await server?.close();
   });
 
-  // No change of drydock can affect the results, so outside the release check one case keeps the fixture working.
+  // No change of drydock can affect the results, so outside thorough mode one case keeps the fixture working.
   for (const { name, run, control, faulty } of isThorough ? cases : cases.slice(0, 1)) {
     it(`has ${name}`, async () => {
       expect(await run(await Namespace.create(server), false)).toEqual(control);

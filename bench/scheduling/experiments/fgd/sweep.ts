@@ -47,6 +47,8 @@ export function sweepFgd(options: FgdSweepOptions): readonly NamedRun[] {
     throw new UserError(message, { exitCode: 2 });
   }
   const publishedRuns = publishedDirectory === undefined ? [] : readPublishedRuns(publishedDirectory);
+  if (publishedDirectory !== undefined && !publishedRuns.some(({ seed }) => seeds.includes(seed)))
+    onWarning('--published has no effect, because it has none of these seeds: the paper uses --seeds 42..51');
   const nodes = validRows(nodeListPath(directory, 'gpu'), readOpenbNodes, onWarning);
   // Read all lists first, so that an invalid one is not reported after an hour of runs.
   const podLists = lists.map(

@@ -1,6 +1,6 @@
 /** Reads what all experiment files of `drydock bench sweep` have: lists of values, parameters, seeds and metrics. */
 
-import { parseSeeds, type Seeds } from '../../../../sim/runner/seeds.ts';
+import { defaultSeed, parseSeeds, type Seeds } from '../../../../sim/runner/seeds.ts';
 import { parseAssignments } from '../../../../sim/runner/parameter-flags.ts';
 import { textOfNode } from '../../../api/yaml/node.ts';
 import { suggestion } from '../../../base/nearest.ts';
@@ -60,9 +60,12 @@ export function readExperiment(
   for (const [name, values] of parseAssignments(flags.parameter))
     parameters.set(name, new Map(values.map((value) => [value, flag])));
 
-  const [[range, field] = ['1..1'], second] = lists.get('seeds') ?? [];
+  const [[range, field] = [defaultSeed], second] = lists.get('seeds') ?? [];
   if (second !== undefined)
     throw second[1].error('seeds has several values; expected one range, such as 1..10');
+  // Among the other values of a file, one number would read as a count.
+  if (field !== undefined && /^\d+$/.test(range))
+    throw field.error('seeds is one number; expected a range, such as 1..10');
   const checkSize = <T>(count: () => T): T =>
     field && flags.seeds === undefined ? field.check(count) : count();
   const seeds = checkSize(() => parseSeeds(flags.seeds ?? range, undefined));

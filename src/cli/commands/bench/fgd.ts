@@ -8,17 +8,18 @@ import { usageError } from '../../../host/options.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import type { PolicySource, TieBreak } from '../../../scheduler/framework.ts';
-import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
+import { defaultSeed, parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { metricFilesOf, parseMetric } from './run-options.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
+import { addSeedsOptions } from '../../flags/seed-options.ts';
 
 interface FgdOptions {
   readonly trace: string;
   readonly lists: string;
   readonly policies: string;
-  readonly seeds: string;
+  readonly seeds?: string;
   readonly tieBreak?: string;
   readonly metrics?: string;
   readonly published?: string;
@@ -30,7 +31,7 @@ const gpuPolicies = 'random,dot-product,gpu-clustering,gpu-packing,best-fit,fgd'
 
 /** Adds `drydock bench fgd`. */
 export function addFgdCommand(bench: Command): void {
-  bench
+  const command = bench
     .command('fgd')
     .description(
       'measure GPU allocation and fragmentation with the experiment of "Beware of Fragmentation" (ATC 2023)',
@@ -45,12 +46,8 @@ export function addFgdCommand(bench: Command): void {
       '--policies <policies>',
       'comma-separated placement policies: names from `drydock policy list`, or files',
       gpuPolicies,
-    )
-    .option(
-      '--seeds <range>',
-      'range of seeds, which determine the arrival order; the paper uses 42..51',
-      '42..42',
-    )
+    );
+  addSeedsOptions(command, 'seeds, which determine the arrival order; the paper uses 42..51')
     .option(...tieBreakOption)
     .option(
       '--metrics <names>',
@@ -108,7 +105,7 @@ async function runAll(options: FgdOptions): Promise<readonly NamedRun[]> {
       lists: options.lists,
       policies,
       metrics,
-      seeds: [...seedsIn(parseSeeds(options.seeds, undefined))],
+      seeds: [...seedsIn(parseSeeds(options.seeds ?? defaultSeed, undefined))],
       publishedDirectory: options.published,
       onWarning: (line) => process.stderr.write(`${line}\n`),
       onProgress: (name, done, total) =>

@@ -29,6 +29,7 @@ import { provenance } from './provenance.ts';
 import { checkOutDirectory, reportLine, withOutDirectory } from './out-directory.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
+import { addSeedsOptions } from '../../flags/seed-options.ts';
 
 interface PlanFlags extends Pick<
   PlanOptions,
@@ -63,7 +64,8 @@ interface PlanFlags extends Pick<
 
 /** Adds `drydock bench plan`. */
 export function addPlanCommand(bench: Command): void {
-  addKubeconfigOptions(bench.command('plan'), 'read this cluster instead of a dump, with list requests only')
+  const command = bench.command('plan');
+  addKubeconfigOptions(command, 'read this cluster instead of a dump, with list requests only')
     .description('show what a change to your cluster saves, and what it risks when a node or a zone is lost')
     .argument(
       '[dump...]',
@@ -136,11 +138,12 @@ export function addPlanCommand(bench: Command): void {
       '--scheduler <policy>',
       'policy or scheduler configuration that the cluster uses now',
       'kube-default',
-    )
-    .option(
-      '--seeds <range>',
-      `seeds for the order of pods and for ties (default: 1..5, or 1..1 above ${smallClusterPodsMax} pods)`,
-    )
+    );
+  addSeedsOptions(
+    command,
+    'seeds for the order of pods and for ties',
+    `1..5, or 1 above ${smallClusterPodsMax} pods`,
+  )
     .option(
       '--node-losses <n>',
       'maximum number of nodes for whose loss the pods are scheduled again',

@@ -9,7 +9,7 @@ import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { isMetricFile, loadMetrics } from '../../../../bench/scheduling/runs/custom-metrics.ts';
 import { runInPool } from '../../../../bench/scheduling/runs/pool.ts';
 import type { RunResult, RunTask } from '../../../../bench/scheduling/runs/task.ts';
-import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
+import { defaultSeed, parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { Progress } from '../../../../sim/runner/sweep-progress.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { UserError } from '../../../base/user-error.ts';
@@ -18,11 +18,12 @@ import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import { readModuleGraph } from '../../../host/policies/read-bundle.ts';
 import { scriptPath } from '../../../host/program.ts';
 import { parseSettings, runSettings } from './run-settings.ts';
+import { addSeedsOptions } from '../../flags/seed-options.ts';
 
 /** The flags of all commands that replay traces, besides those of run-settings.ts. */
 export interface RunOptions {
   readonly policies: string;
-  readonly seeds: string;
+  readonly seeds?: string;
   readonly metrics?: readonly string[];
   readonly faults?: boolean;
   readonly jobs?: string;
@@ -38,17 +39,12 @@ export const threadsOption = [
 
 export function addRunOptions(command: Command): Command {
   for (const setting of runSettings) command.addOption(setting.option());
-  return command
-    .option(
-      '--policies <names>',
-      'comma-separated policies: names from `drydock policy list` or paths of files, as in easy,./mine.ts(k=3)+best-fit',
-      'kube-default,most-allocated',
-    )
-    .option(
-      '--seeds <range>',
-      'range of seeds; a seed determines synthetic traces, random tie-breaks and faults',
-      '1..1',
-    )
+  command.option(
+    '--policies <names>',
+    'comma-separated policies: names from `drydock policy list` or paths of files, as in easy,./mine.ts(k=3)+best-fit',
+    'kube-default,most-allocated',
+  );
+  return addSeedsOptions(command, 'seeds, which determine synthetic traces, random tie-breaks and faults')
     .option(...threadsOption)
     .option('--out <dir>', 'directory for decision logs, tables (CSV, Parquet), figures and an HTML report')
     .option('--json', 'print JSON');
@@ -58,7 +54,7 @@ export function addRunOptions(command: Command): Command {
 export function createPlans(options: RunOptions): readonly RunPlan[] {
   const settings = { ...parseSettings(options), metricFiles: metricFilesOf(options.metrics) };
   const policies = splitPolicies(options.policies);
-  const seeds = parseSeeds(options.seeds, undefined);
+  const seeds = parseSeeds(options.seeds ?? defaultSeed, undefined);
   if (seedCount(seeds) * policies.length > runsMax)
     throw usageError(`--seeds and --policies make more than ${runsMax} runs: use fewer seeds`);
   return policies.flatMap((policy) => Array.from(seedsIn(seeds), (seed) => ({ ...settings, policy, seed })));

@@ -6,7 +6,7 @@ import { failureSettings } from '../../../../bench/scheduling/replay/failure-opt
 import { modelFlags, parseModelOptions } from '../../../../bench/scheduling/replay/model-options.ts';
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { parseLoad } from '../../../../bench/scheduling/traces/registry.ts';
-import { integerOption, usageError } from '../../../host/options.ts';
+import { integerOption, timeOption, usageError } from '../../../host/options.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
 
 export type PlanSettings = Omit<RunPlan, 'policy' | 'seed'>;
@@ -67,8 +67,11 @@ export const runSettings: readonly RunSetting[] = [
   })),
   {
     option: () =>
-      new Option('--late-after <seconds>', 'wait after which a job counts as late').default('300'),
-    apply: (plan, text) => ({ ...plan, lateAfterMillis: integerOption('--late-after', text, 0, 1e9) * 1000 }),
+      new Option('--late-after <time>', 'wait in seconds after which a job counts as late').default('300'),
+    apply: (plan, text) => ({
+      ...plan,
+      lateAfterMillis: timeOption('--late-after', text, 'seconds', 0, 1e9) * 1000,
+    }),
   },
   {
     option: () =>

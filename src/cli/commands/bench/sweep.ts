@@ -3,6 +3,7 @@ import { Option, type Command } from 'commander';
 import { parameterOption } from '../../flags/parameter-option.ts';
 import type { ExperimentOptions } from './run-experiment.ts';
 import { threadsOption } from './run-options.ts';
+import { addSeedsOptions } from '../../flags/seed-options.ts';
 
 /** Adds `drydock bench sweep`. */
 export function addSweepCommand(bench: Command): void {
@@ -18,8 +19,8 @@ export function addSweepCommand(bench: Command): void {
     .requiredOption(
       '--out <dir>',
       'directory for the results and the report (required); results that it has are reused',
-    )
-    .option('--seeds <range>', "range of seeds, in place of the experiment's (default: 1..1)")
+    );
+  addSeedsOptions(sweep, "seeds, in place of the experiment's")
     .option('--metrics <names>', "comma-separated metrics to show, in place of the experiment's")
     .addOption(parameterOption("value of a parameter, in place of the file's values; repeat it for several"));
   addSweepOptions(sweep)

@@ -11,14 +11,15 @@ import { resourceNames, type Sizes } from '../../../../bench/scheduling/traces/l
 import { parseLoad, readTraceSource } from '../../../../bench/scheduling/traces/registry.ts';
 import { formatYaml } from '../../../api/yaml/format.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { integerOption } from '../../../host/options.ts';
 import { textTable } from '../../output/tables.ts';
+import { parseSeed } from '../../../../sim/runner/seeds.ts';
+import { seedOption } from '../../flags/seed-options.ts';
 
 interface TraceOptions {
   readonly trace?: string;
   readonly cluster?: string;
   readonly load?: string;
-  readonly seed: string;
+  readonly seed?: string;
   readonly json?: boolean;
   readonly manifests?: boolean;
 }
@@ -34,7 +35,7 @@ export function addTraceCommand(bench: Command): void {
     .option('--trace <trace>', 'the same as the argument')
     .option('--cluster <nodes>', 'nodes, such as 300x32c256g8gpu, or the path of a kubectl dump')
     .option('--load <fraction>', 'scale submission times to this offered load, such as 0.9')
-    .option('--seed <n>', 'seed for synthetic traces, window=N and resample=N', '1')
+    .addOption(seedOption('seed for synthetic traces, window=N and resample=N'))
     .option('--json', 'print JSON')
     .option('--manifests', 'print the services of a table or of the generator as Kubernetes objects')
     .addHelpText(
@@ -50,7 +51,7 @@ Examples:
       if (text === undefined || (argument !== undefined && options.trace !== undefined))
         throw new UserError('specify one trace, as the argument or with --trace', { exitCode: 2 });
       const load = options.load === undefined ? undefined : parseLoad(options.load);
-      const seed = integerOption('--seed', options.seed, 0, Number.MAX_SAFE_INTEGER);
+      const seed = parseSeed(options.seed);
       const warnings: string[] = [];
       const source = { text, cluster: options.cluster, load, mayLackNodes: load === undefined };
       const trace = readTraceSource(source, seed, (line) => warnings.push(line));

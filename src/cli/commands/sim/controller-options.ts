@@ -84,7 +84,7 @@ export function addControllerOptions(command: Command): Command {
       `time without a change after which the cluster has settled (default: ${settleDefaults.simulated}, or ${settleDefaults.real} with --native)`,
     )
     .option(
-      '--minutes <m>',
+      '--minutes <time>',
       `start no more runs after this many minutes, once each kind of fault has had one; without --seeds, random plans fill the time (default: at most ${minutesDefault})`,
     )
     .addOption(

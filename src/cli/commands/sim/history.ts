@@ -1,14 +1,16 @@
 import { Option, type Command } from 'commander';
 
 import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/runner/history-export.ts';
-import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { addScenarioArguments } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { loadScenario } from '../../../../sim/runner/source.ts';
 import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/dispatch/source.ts';
 import { withoutCredentials } from '../../../../sim/runner/output-guard.ts';
+import { parseSeed } from '../../../../sim/runner/seeds.ts';
+import { seedOption } from '../../flags/seed-options.ts';
 
 interface HistoryOptions extends SwarmFlags {
-  readonly seed: string;
+  readonly seed?: string;
   readonly format: HistoryFormat;
   readonly out?: string;
 }
@@ -17,7 +19,7 @@ interface HistoryOptions extends SwarmFlags {
 export function addHistoryCommand(sim: Command): void {
   addScenarioArguments(sim.command('history'))
     .description('export the history of a run for an external checker')
-    .option('--seed <n>', 'seed of the run', '1')
+    .addOption(seedOption('seed of the run'))
     .addOption(
       new Option(
         '--format <format>',

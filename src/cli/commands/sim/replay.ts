@@ -6,7 +6,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/runner/continuations.ts';
 import { renderRun } from '../../../../sim/runner/report-text.ts';
-import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { addScenarioArguments } from './scenario-arguments.ts';
 import { acceptLines, forPartialRun, withOutcome } from '../../../../sim/runner/run-outcome.ts';
 import {
   loadAnyScenario,
@@ -15,9 +15,11 @@ import {
   type SwarmFlags,
 } from '../../../../sim/dispatch/source.ts';
 import { runAnyScenario, type AnyScenario } from '../../../../sim/dispatch/scenario-run.ts';
+import { parseSeed } from '../../../../sim/runner/seeds.ts';
+import { seedOption } from '../../flags/seed-options.ts';
 
 interface ReplayOptions extends SwarmFlags {
-  readonly seed: string;
+  readonly seed?: string;
   readonly from?: string;
   readonly until?: string;
   readonly continuations?: string;
@@ -31,7 +33,7 @@ const barLength = 40;
 export function addReplayCommand(sim: Command): void {
   addScenarioArguments(sim.command('replay'))
     .description('rerun a seed and print its log, or find the time at which its failure became inevitable')
-    .requiredOption('--seed <n>', 'seed of the run')
+    .addOption(seedOption('seed of the run'))
     .option('--from <time>', 'print the log from this simulated time on, such as 8s')
     .option('--until <time>', 'stop at this simulated time, without checking the final expectations')
     .option(

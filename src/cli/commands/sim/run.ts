@@ -16,8 +16,13 @@ import { costHint, isCostly, startProgressBar } from '../../../../sim/runner/cos
 import { missedProbes, renderRuns, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
 import type { RealReport } from '../../../../sim/live/real-report.ts';
 import type { TimedReport } from '../../../../sim/runner/scenario-run.ts';
-import { parseSeed } from './scenario-arguments.ts';
-import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
+import {
+  announceSearch,
+  chooseFirstSeed,
+  parseMinutes,
+  parseSeed,
+  parseSeeds,
+} from '../../../../sim/runner/seeds.ts';
 import type { FailLevel, GapLevel } from '../../../../sim/search/fail-on.ts';
 import { exporterFor, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { published, withOutcome } from '../../../../sim/runner/run-outcome.ts';
@@ -71,7 +76,7 @@ export async function runScenario(file: string | undefined, options: SimOptions)
 }
 
 async function runOne(source: AnySource, options: SimOptions): Promise<void> {
-  const seed = parseSeed(options.seed ?? '1');
+  const seed = parseSeed(options.seed);
   const component = loadComponentScenario(source, seed);
   if (options.print === true) {
     const origin = scenarioSourceOf(source);

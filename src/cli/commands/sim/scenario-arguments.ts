@@ -1,7 +1,6 @@
 import { Option, type Command } from 'commander';
 
 import { pairRuns } from '../../../../sim/scenario/remedy/pair.ts';
-import { integerOption } from '../../../host/options.ts';
 import { parameterOption } from '../../flags/parameter-option.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { addReplaceOptions } from './replace-options.ts';
@@ -30,9 +29,4 @@ export function addScenarioArguments(command: Command): Command {
     )
     .option('--policy <policy>', `scheduling policy, in place of the scenario's: ${policySyntaxHelp}`);
   return addReplaceOptions(command);
-}
-
-/** @throws UserError (exit code 2) */
-export function parseSeed(text: string): number {
-  return integerOption('--seed', text, 0, Number.MAX_SAFE_INTEGER);
 }

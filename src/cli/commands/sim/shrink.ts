@@ -4,13 +4,15 @@ import { violationLines } from '../../../../sim/runner/report-text.ts';
 import { shrinkToFile } from '../../../../sim/runner/shrink-to-file.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
-import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { addScenarioArguments } from './scenario-arguments.ts';
 import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { scenarioSourceOf, selectSingleRun, type SwarmFlags } from '../../../../sim/dispatch/source.ts';
 import { anyShrinkTargetOf } from '../../../../sim/dispatch/shrink-target.ts';
+import { parseSeed } from '../../../../sim/runner/seeds.ts';
+import { seedOption } from '../../flags/seed-options.ts';
 
 interface ShrinkOptions extends SwarmFlags, SecretsFlag {
-  readonly seed: string;
+  readonly seed?: string;
   readonly runs: string;
   readonly out?: string;
 }
@@ -19,7 +21,7 @@ interface ShrinkOptions extends SwarmFlags, SecretsFlag {
 export function addShrinkCommand(sim: Command): void {
   addScenarioArguments(sim.command('shrink'))
     .description('reduce a failing run to a minimal scenario file that fails in the same way')
-    .requiredOption('--seed <n>', 'the failing seed')
+    .addOption(seedOption('the failing seed'))
     .option('--runs <n>', 'maximum number of runs to try', '500')
     .option(
       '--out <file>',

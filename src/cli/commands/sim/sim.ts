@@ -6,6 +6,7 @@ import { guardOutputs } from '../../../../sim/runner/output-guard.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
 import type { SimOptions } from './run.ts';
 import { addScenarioArguments } from './scenario-arguments.ts';
+import { seedOption } from '../../flags/seed-options.ts';
 
 type AddCommand = (parent: Command) => void;
 
@@ -47,10 +48,10 @@ function addSimCommand(program: Command): Command {
     .description(
       'run a failure scenario with a simulated network, disks and clocks; the seed determines the run',
     )
-    .option('--seed <n>', 'seed of a single run (default: 1)')
+    .addOption(seedOption('seed of a single run'))
     .option('--seeds <from..to>', 'sweep: run every seed in this range')
     .option(
-      '--minutes <m>',
+      '--minutes <time>',
       'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, the store gets about two thirds of the time, and coverage steers the seeds of stores and clusters',
     )
     .option(

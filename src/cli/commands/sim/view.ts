@@ -8,14 +8,16 @@ import { readSavedPage, recordPage, renderViewPage, servePage } from '../../../.
 import { shownVerdict } from '../../../../sim/scenario/shown-verdict.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
-import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { addScenarioArguments } from './scenario-arguments.ts';
 import { checkOutputs, writeOutput } from '../../../host/files/output-path.ts';
 import { recordInput } from '../../../host/files/recorded-inputs.ts';
 import { includeSecretsOption, type SecretsFlag } from '../../../../sim/runner/exported-scenario.ts';
 import { scenarioSourceOf, selectSource, type SwarmFlags } from '../../../../sim/dispatch/source.ts';
+import { parseSeed } from '../../../../sim/runner/seeds.ts';
+import { seedOption } from '../../flags/seed-options.ts';
 
 interface ViewOptions extends SwarmFlags, SecretsFlag {
-  readonly seed: string;
+  readonly seed?: string;
   readonly out?: string;
   readonly serve?: boolean;
   readonly port: string;
@@ -30,7 +32,7 @@ export function addViewCommand(sim: Command): void {
     .description(
       'write a run as a self-contained, interactive HTML page; for a real run, name its directory instead of a scenario',
     )
-    .option('--seed <n>', 'seed of the run', '1')
+    .addOption(seedOption('seed of the run'))
     .option('--out <file>', 'output file (default: NAME-SEED.html in the current directory)')
     .option('--serve', 'serve the page on 127.0.0.1 instead of writing it')
     .option('--port <n>', 'port for --serve; 0 selects a free port', '8080')

@@ -2,7 +2,7 @@ import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts
 import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { listValue } from '../flag-set.ts';
-import { usageError, integerOption } from '../../../host/options.ts';
+import { timeOption, usageError } from '../../../host/options.ts';
 import type { ApiServerFlags, FlagName } from './flag-table.ts';
 import { readAdmissionFile } from '../../../host/files/admission-file.ts';
 
@@ -74,5 +74,5 @@ function toleratedSeconds(
   flags: ApiServerFlags,
   flag: 'default-not-ready-toleration-seconds' | 'default-unreachable-toleration-seconds',
 ): number {
-  return integerOption(`--${flag}`, String(flags[flag]), 0, secondsMax);
+  return timeOption(`--${flag}`, String(flags[flag]), 'seconds', 0, secondsMax);
 }

@@ -4,7 +4,7 @@ import type { AuditMode } from '../../../apiserver/audit/audit-mode.ts';
 import { writeLines } from '../../../platform/os/standard-streams.ts';
 import type { FlagName } from './flag-table.ts';
 import { durationMillis } from '../flag-set.ts';
-import { usageError, integerOption } from '../../../host/options.ts';
+import { integerOption, timeOption, usageError } from '../../../host/options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
 import type { Rotation } from '../../../host/files/rotating-file.ts';
 import { readWebhook } from '../webhook-config.ts';
@@ -97,12 +97,13 @@ function readAuditWebhook(path: string, flags: ApiServerFlags): AuditWebhookOpti
 }
 
 function readRotation(flags: ApiServerFlags): Rotation {
-  const number = (flag: 'audit-log-maxsize' | 'audit-log-maxbackup' | 'audit-log-maxage'): number =>
+  const number = (flag: 'audit-log-maxsize' | 'audit-log-maxbackup'): number =>
     integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000);
   return {
     bytesMax: (number('audit-log-maxsize') || Infinity) * 1024 * 1024,
     backupsMax: number('audit-log-maxbackup') || Infinity,
-    daysMax: number('audit-log-maxage') || Infinity,
+    daysMax:
+      timeOption('--audit-log-maxage', String(flags['audit-log-maxage']), 'days', 0, 1_000_000) || Infinity,
     compresses: flags['audit-log-compress'] === true,
   };
 }

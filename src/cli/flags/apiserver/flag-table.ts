@@ -1,7 +1,7 @@
 import { addressTypesDefault } from '../../../apiserver/kubelets/kubelet-address.ts';
 import { auditModes } from '../../../apiserver/audit/audit-mode.ts';
 import { monitoringFlags, tlsPolicyFlags } from '../component-flag-table.ts';
-import { count, duration, list, text, toggle } from '../flag.ts';
+import { count, duration, list, text, time, toggle } from '../flag.ts';
 import type { FlagValues } from '../flag-set.ts';
 
 /** Reason for flags that drydock intends to support but does not yet. */
@@ -50,7 +50,7 @@ const generic = [
     '80',
     "added to --max-mutating-requests-inflight to give the server's total concurrency limit",
   ),
-  count(
+  time(
     'min-request-timeout',
     '1800',
     'minimum number of seconds that a watch stays open before the server times it out',
@@ -380,12 +380,12 @@ const admission = [
     undefined,
     'AdmissionConfiguration file for the plugins PodSecurity and ResourceQuota',
   ),
-  count(
+  time(
     'default-not-ready-toleration-seconds',
     '300',
     'tolerationSeconds of the not-ready:NoExecute toleration added to pods that have none',
   ),
-  count(
+  time(
     'default-unreachable-toleration-seconds',
     '300',
     'tolerationSeconds of the unreachable:NoExecute toleration added to pods that have none',
@@ -409,7 +409,7 @@ const audit = [
   text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
     choices: ['audit.k8s.io/v1'],
   }),
-  count('audit-log-maxage', '366', 'number of days to retain rotated audit logs; 0 means no limit'),
+  time('audit-log-maxage', '366', 'number of days to retain rotated audit logs; 0 means no limit'),
   count('audit-log-maxbackup', '100', 'maximum number of rotated audit logs to retain; 0 means no limit'),
   count(
     'audit-log-maxsize',

@@ -1,7 +1,7 @@
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { FlagName } from './flag-table.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
-import { integerOption } from '../../../host/options.ts';
+import { integerOption, timeOption } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 const secondsMax = 2 ** 31 - 1;
@@ -42,7 +42,13 @@ export function readTuning(
     requestTimeoutMillis: durationMillis('request-timeout', text('request-timeout')),
     serviceEndpoints: serviceEndpointsOf(text('endpoint-reconciler-type'), () => count('apiserver-count', 1)),
     serviceNodePort: nodePort === 0 ? undefined : nodePort,
-    watchSecondsMin: count('min-request-timeout', 1),
+    watchSecondsMin: timeOption(
+      '--min-request-timeout',
+      text('min-request-timeout'),
+      'seconds',
+      1,
+      secondsMax,
+    ),
   };
 }
 

@@ -1,4 +1,4 @@
-import { count, duration, text, toggle } from '../flag.ts';
+import { count, duration, text, time, toggle } from '../flag.ts';
 
 const noDiscovery = 'discovery is not supported; list all initial members in --initial-cluster';
 const noTracing = 'distributed tracing is not supported; use --metrics extensive for request latencies';
@@ -19,8 +19,8 @@ const member = [
       alias: 'experimental-snapshot-catchup-entries',
     },
   ),
-  count('heartbeat-interval', '100', 'interval between heartbeats in milliseconds'),
-  count(
+  time('heartbeat-interval', '100', 'interval between heartbeats in milliseconds'),
+  time(
     'election-timeout',
     '1000',
     'time in milliseconds without a leader before an election starts; at least five heartbeat intervals',
@@ -279,7 +279,7 @@ const auth = [
     'type and options of authentication tokens: `simple`, or `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m`',
   ),
   count('bcrypt-cost', '10', 'bcrypt cost for hashing passwords, from 4 to 31'),
-  count('auth-token-ttl', '300', 'number of seconds after which an unused simple token expires'),
+  time('auth-token-ttl', '300', 'number of seconds after which an unused simple token expires'),
 ] as const;
 
 const monitoring = [

@@ -8,7 +8,7 @@ import { readProcessMetrics } from '../../../platform/os/process/own-metrics.ts'
 import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
 import type { ListenUrls } from './listen-urls.ts';
 import { durationMillis } from '../flag-set.ts';
-import { usageError, integerOption } from '../../../host/options.ts';
+import { integerOption, timeOption, usageError } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/files/input-file.ts';
 
 /** The values that etcd uses in place of 0, or of an invalid cost. */
@@ -35,8 +35,20 @@ interface MemberSetup extends ListenUrls {
 export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdServiceOptions {
   const { name, dataDirectory, walDirectory, hasData, clientUrls, clientHttpUrls, peerUrls, metricsUrls } =
     setup;
-  const heartbeat = integerOption('--heartbeat-interval', String(flags['heartbeat-interval']), 1, 60_000);
-  const election = integerOption('--election-timeout', String(flags['election-timeout']), 2, 600_000);
+  const heartbeat = timeOption(
+    '--heartbeat-interval',
+    String(flags['heartbeat-interval']),
+    'milliseconds',
+    1,
+    60_000,
+  );
+  const election = timeOption(
+    '--election-timeout',
+    String(flags['election-timeout']),
+    'milliseconds',
+    2,
+    600_000,
+  );
   if (election < 5 * heartbeat) {
     throw usageError(
       `--election-timeout ${election} must be at least five times --heartbeat-interval ${heartbeat}`,
@@ -45,7 +57,10 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
   // etcd accepts any integer for these flags, so one outside the range is replaced instead of rejected.
   const count = (flag: keyof EtcdFlags, min: number, max: number, fallback?: number): number => {
     const text = String(flags[flag]);
-    if (!/^\d+$/.test(text)) return integerOption(`--${flag}`, text, min, max);
+    if (!/^\d+$/.test(text))
+      return flag === 'auth-token-ttl'
+        ? timeOption(`--${flag}`, text, 'seconds', min, max)
+        : integerOption(`--${flag}`, text, min, max);
     const nearest = Math.min(Math.max(Number(text), min), max);
     if (nearest === Number(text)) return nearest;
     setup.warn(`--${flag} ${text} is not between ${min} and ${max}, using ${fallback ?? nearest}`);

@@ -6,7 +6,7 @@ import { usageError } from '../../../host/options.ts';
 import { flagGroups, type ApiServerFlags } from '../../flags/apiserver/flag-table.ts';
 import type { Flag } from '../../flags/flag.ts';
 import { camelCase, group, list, optional, type Setting } from '../setting.ts';
-import { boolean, choice, duration, integer, path, text, type ValueType } from '../value-types.ts';
+import { boolean, choice, duration, integer, path, text, time, type ValueType } from '../value-types.ts';
 import { admission } from './admission.ts';
 
 const allFlags = flagGroups.flatMap(({ flags }): readonly Flag[] => flags);
@@ -20,6 +20,8 @@ function typeOf({ name, kind, choices, acceptedValue }: Flag): ValueType<unknown
   if (choices !== undefined) return choice('name', acceptedValue === undefined ? choices : [acceptedValue]);
   if (kind === 'switch') return boolean;
   if (kind === 'count') return integer(0, 2 ** 31);
+  // The only such flag is --audit-log-maxage.
+  if (kind === 'time') return time('days', 0, 1_000_000);
   // The code that reads the flags expects the text of a duration.
   if (kind === 'duration')
     return { ...duration, parse: (value) => (duration.parse(value) === undefined ? undefined : value) };

@@ -9,7 +9,7 @@ import { usageError } from '../../../host/options.ts';
 import { evictionSignals, type EvictionPolicy } from '../../../kubelet/eviction/eviction.ts';
 import type { Reserved } from '../../../kubelet/node/allocatable.ts';
 import { group, list, optional } from '../setting.ts';
-import { duration, integer, type ValueType } from '../value-types.ts';
+import { duration, integer, time, type ValueType } from '../value-types.ts';
 
 /** A name from `names` and a value, with `separator` between them. */
 function pair<Name extends string, T>(
@@ -103,8 +103,8 @@ const settings = {
     { pairSeparator: '=' },
   ),
   'eviction-max-pod-grace-period': optional(
-    integer(1, 86_400, 'seconds'),
-    "maximum time for a pod to terminate in a soft eviction (default: the pod's own grace period)",
+    time('seconds', 1, 86_400),
+    "maximum time in seconds for a pod to terminate in a soft eviction (default: the pod's own grace period)",
   ),
 };
 

@@ -14,7 +14,7 @@ import {
 } from '../../../../../sim/application/runner/application-test.ts';
 import { renderTest } from '../../../../../sim/application/runner/application-text.ts';
 import { replacesScheduler } from '../../../../../sim/runner/replace-flags.ts';
-import { parseSeeds } from '../../../../../sim/runner/seeds.ts';
+import { parseSeed, parseSeeds } from '../../../../../sim/runner/seeds.ts';
 import {
   loadRawScenario,
   loadScenario,
@@ -42,7 +42,6 @@ import { suggestion } from '../../../../base/nearest.ts';
 import { planApplication, type TestPlan } from '../../../../../sim/application/plan-application.ts';
 import { printableLines } from '../../../../base/printable.ts';
 import { integerOption, usageError } from '../../../../host/options.ts';
-import { parseSeed } from '../scenario-arguments.ts';
 import { argumentsText, parseCluster, parseSettings, type TestOptions } from './options.ts';
 import { BaselineFile } from './baseline.ts';
 import { flagsText } from '../controller-options.ts';

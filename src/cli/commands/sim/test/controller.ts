@@ -47,6 +47,7 @@ import {
   announceSearch,
   chooseFirstSeed,
   parseMinutes,
+  parseSeed,
   parseSeeds,
   seedCount,
   seedsIn,
@@ -67,7 +68,6 @@ import {
   replayText,
   settleDefaults,
 } from '../controller-options.ts';
-import { parseSeed } from '../scenario-arguments.ts';
 import { argumentsText, parseSettings, requireDuration, type TestOptions } from './options.ts';
 import { progressPrinter } from './progress.ts';
 import { testOutput, writeTestOutput } from './output.ts';
@@ -234,7 +234,7 @@ function parseSearchSettings(options: TestOptions, isNative: boolean, firstSeed:
     firstSeed,
   );
   return {
-    seed: parseSeed(options.seed ?? '1'),
+    seed: parseSeed(options.seed),
     seeds: seedsIn(seeds),
     ...(seeds.to < Infinity && { seedCount: seedCount(seeds) }),
     failOn: options.failOn,
