@@ -2,9 +2,29 @@
 // paths dist/program/cli/drydock.js and dist/cni/plugin.js, so these two must not change.
 
 import { readFileSync } from 'node:fs';
-import { posix } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 
 import { isolatedDeclarationSync } from 'rolldown/experimental';
+
+/**
+ * Replaces each call of `embedFile` (src/embed) with the text of its file. No line moves, so the maps stay right.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+export const embedFiles = {
+  name: 'embed-files',
+  transform: {
+    filter: { code: 'embedFile(' },
+    handler: (code, id) => ({
+      code: code.replaceAll(
+        /\bembedFile\(\s*import\.meta,\s*['"]([^'"]+)['"],?\s*\)/g,
+        (call, name) =>
+          JSON.stringify(readFileSync(join(dirname(id), name), 'utf8')) + call.replaceAll(/[^\n]/g, ''),
+      ),
+      map: null,
+    }),
+  },
+};
 
 /**
  * Self-contained browser scripts: the page and worker of `drydock sim view`, and the web console.
@@ -15,7 +35,11 @@ const browserScripts = Object.entries({
   'view/page': 'sim/view/page.ts',
   'view/worker': 'sim/view/worker.ts',
   'console/page': 'src/console/page.ts',
-}).map(([name, input]) => ({ input, output: { file: `dist/${name}.js`, format: 'iife', minify: true } }));
+}).map(([name, input]) => ({
+  input,
+  plugins: [embedFiles],
+  output: { file: `dist/${name}.js`, format: 'iife', minify: true },
+}));
 
 /**
  * Packages that are not bundled: lmdb and msgpackr-extract have native parts, and a worker thread loads bcryptjs by
@@ -116,11 +140,14 @@ const program = {
     'controller-worker': 'sim/controller-test/runner/controller-worker.ts',
     'image-digests': 'sim/runner/image-digests/main.ts',
     'bench-worker': 'bench/scheduling/bench-worker.ts',
+    'highs-thread': 'src/host/policies/highs-thread.ts',
+    'line-relay': 'src/host/policies/line-relay.ts',
+    'scheduler-relay': 'bench/scheduling/kube-scheduler/scheduler-relay.ts',
     ...libraryEntries,
   },
   platform: 'node',
   external,
-  plugins: [declarations, requireBundledSucrase, httpWithoutFetch],
+  plugins: [declarations, embedFiles, requireBundledSucrase, httpWithoutFetch],
   output: {
     dir: 'dist/program/cli',
     cleanDir: true,
@@ -140,23 +167,30 @@ const program = {
  */
 const cniPlugin = {
   input: 'src/host/runtime/cni-plugin.ts',
+  plugins: [embedFiles],
   platform: 'node',
   output: { file: 'dist/cni/plugin.js', format: 'esm', comments: { legal: true, jsdoc: false } },
 };
 
 /**
- * The containers of `sim --real` run this script under CPU limits, so it must load little.
+ * Scripts that run without the rest of the package: the stand-in and the policy `placement: worst` of `sim --real`, and
+ * the program in the pods of `drydock check --cluster`. The stand-in runs under CPU limits, so it must load little.
  *
- * @type {import('rolldown').BuildOptions}
+ * @type {import('rolldown').BuildOptions[]}
  */
-const standIn = {
-  input: 'sim/live/stand-in/main.ts',
+const standaloneScripts = Object.entries({
+  'stand-in.mjs': 'sim/live/stand-in/main.ts',
+  'worst-placement.mjs': 'sim/scenario/scheduling/worst-placement-plugin.ts',
+  'cluster-probe.mjs': 'src/host/admin/cluster-check/probe.ts',
+}).map(([name, input]) => ({
+  input,
   platform: 'node',
+  plugins: [embedFiles],
   treeshake: { moduleSideEffects: false },
-  output: { file: 'dist/stand-in.mjs', format: 'esm', comments: { legal: true, jsdoc: false } },
-};
+  output: { file: `dist/${name}`, format: 'esm', comments: { legal: true, jsdoc: false } },
+}));
 
-export const packageBundles = [...browserScripts, program, sucrase, cniPlugin, standIn];
+export const packageBundles = [...browserScripts, program, sucrase, cniPlugin, ...standaloneScripts];
 
 /**
  * The simulator for `npm run mutants`, with the plugins that plant a bug. It is bundled like the program, so
@@ -177,7 +211,7 @@ export function mutantBundle(dir, plugins) {
     },
     platform: 'node',
     external,
-    plugins,
+    plugins: [...plugins, embedFiles],
     checks: { pluginTimings: false },
     output: { dir, minify: false, charset: 'ascii', comments: false },
   };

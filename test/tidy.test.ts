@@ -43,9 +43,10 @@ const allButCli = [...core, ...features, ...featureRunners, 'sim/dispatch'];
 /** An entry point of the package, which may import features as the command line does. */
 const schedulingEntry = 'bench/scheduling/api.ts';
 
-/** The layers that each layer may import, besides itself and src/base. */
+/** The layers that each layer may import, besides itself, src/base and src/embed. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
+  'src/embed': [],
   'src/migrations': ['src/api'],
   'src/platform': [],
   'src/platform/os': inSrc('platform platform/browser'),
@@ -106,7 +107,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
-  ...inSrc('platform/os platform/browser host maelstrom cli tools'),
+  ...inSrc('embed platform/os platform/browser host maelstrom cli tools'),
   ...featureRunners,
   'sim/runner',
   'sim/dispatch',
@@ -179,6 +180,13 @@ const decidesFindings =
 const messageSearch =
   /\bmessage\)?[?!]?\s*\.(?:includes|indexOf|match|matchAll|search|split|startsWith|endsWith)\(|\.(?:test|exec)\([^)]*\bmessage\b/;
 
+/** A program of eight lines or more in a constant, or one that is made from the text of a function. */
+const inlinePrograms = [
+  /^(?:export )?const (?:\w*(?:[sS]cript|[pP]rogram|Functions?|Source)|code) = (?:String\.raw)?`(?:[^`\n]*\n){8}/m,
+  /\bnew (?:Script|Worker)\(\s*`/,
+  /\(\$\{(?:\w+\.toString\(\)|String\(\w+\))\}\)\(/,
+];
+
 function sourcesBelow(directory: string): [string, string][] {
   return readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !name.endsWith('.d.ts'))
@@ -211,6 +219,7 @@ function findViolations(file: string, text: string): string[] {
   const allowed = [
     layer,
     'src/base',
+    'src/embed',
     ...allowedImports[layer]!,
     ...(file === schedulingEntry ? features : []),
   ];
@@ -229,6 +238,8 @@ function findViolations(file: string, text: string): string[] {
     violations.push(`${file} searches a serialized object or the message of a finding: read typed fields`);
   else if (decidesFindings.test(file) && messageSearch.test(withoutComments(text)))
     violations.push(`${file} searches the message of a component: read objects, reasons or filter results`);
+  if (inlinePrograms.some((pattern) => pattern.test(text)))
+    violations.push(`${file} keeps a program in a string: put it in a file, and use embedFile or a bundle`);
   if (nondeterministicLayers.has(layer)) return violations;
   for (const module of modules) {
     if (module.startsWith('node:')) {
@@ -322,6 +333,8 @@ describe('the checks', () => {
     ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['sim/test-hosts/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['sim/swarm/runner/a.ts', "import { selectSource } from '../../dispatch/source.ts';"],
+    ['src/host/a.ts', `const copyScript = \`${'cp a b\n'.repeat(8)}\`;`],
+    ['src/host/a.ts', 'const text = `(${probe.toString()})()`;'],
     ['src/unknown/a.ts', ''],
   ])('reject %s with: %s', (file, text) => {
     expect(findViolations(file, text)).toHaveLength(1);

@@ -1,7 +1,7 @@
 /** Describes the cluster of a scenario as the plan of a local cluster. */
 
 import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { must } from '../../src/base/assert.ts';
@@ -9,6 +9,7 @@ import { disksDirectory } from '../../src/host/data-directory.ts';
 import { makeDirectory } from '../../src/host/files/atomic-file.ts';
 import type { Mount } from '../../src/host/namespaces/private-root.ts';
 import type { IdMapping } from '../../src/host/namespaces/user-namespace.ts';
+import { packageDirectory } from '../../src/host/program.ts';
 import {
   planCluster,
   planDefaults,
@@ -18,7 +19,6 @@ import {
 import { localClusterFormat } from '../../src/migrations/local-cluster.ts';
 import { changeAddress } from '../scenario/actions/change-address.ts';
 import type { Scenario, ScenarioCluster } from '../scenario/scenario.ts';
-import { worstPlacementSource } from '../scenario/scheduling/worst-placement.ts';
 
 export interface PlanOptions {
   readonly ids: IdMapping;
@@ -75,7 +75,7 @@ function policyOf({ policy, placement }: ScenarioCluster, directory: string): st
   if (placement === undefined) return policy?.text;
   const file = join(directory, disksDirectory, 'worst-placement.js');
   makeDirectory(join(directory, disksDirectory));
-  writeFileSync(file, worstPlacementSource());
+  copyFileSync(join(packageDirectory, 'dist/worst-placement.mjs'), file);
   // With the highest weight, one point of the file outweighs the scores of all others.
   return `${policy?.text ?? 'kube-default'}+${file}(weight=1000000)`;
 }

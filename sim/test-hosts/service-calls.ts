@@ -4,6 +4,7 @@ import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { deployments, endpointSlices, pods, services } from '../../src/client/resources.ts';
+import { embedFile } from '../../src/embed/embed-file.ts';
 import type { HostProcess } from './host-process.ts';
 import type { TestHost } from './test-host.ts';
 
@@ -13,13 +14,7 @@ export const webProgram = `$s = IO::Socket::INET->new(LocalPort => ${webPort}, L
 const namespace = 'default';
 
 /** Its timeout is below TCP's first retransmission, so one lost packet fails a call, but a busy process does not. */
-const callerProgram = `setInterval(() => {
-  const socket = net.connect(process.argv[2], process.argv[1]);
-  const startedAt = Date.now();
-  const end = (isOk) => console.log(JSON.stringify({ startedAt, endedAt: Date.now(), isOk }));
-  socket.on('connect', () => (end(true), socket.resetAndDestroy())).on('error', () => end(false));
-  setTimeout(() => setImmediate(() => socket.connecting && socket.destroy(new Error())), 900);
-}, 100)`;
+const callerProgram = embedFile(import.meta, 'service-caller.cjs');
 
 /** The times are those of `Date.now()`, which all test hosts share. */
 export interface Call {

@@ -7,6 +7,12 @@ export function quoteAll(words: readonly string[]): string {
   return words.map(quote).join(' ');
 }
 
+/** Returns a script that first sets these shell variables. */
+export function withVariables(variables: Readonly<Record<string, string | number>>, script: string): string {
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${quote(String(value))}`);
+  return `${assignments.join(' ')}\n${script}`;
+}
+
 /**
  * Converts `SIGTERM`, `TERM`, `15` or `SIGRTMIN+3` to an argument of `kill -s`. Real-time signals become
  * numbers, because shells do not accept their names.

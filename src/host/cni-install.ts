@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 
+import { embedFile } from '../embed/embed-file.ts';
 import { podCidrProblem } from '../kubelet/network/address-block.ts';
 import { quoteAll } from '../base/shell.ts';
 import { nodeCommand } from '../platform/os/process/signals.ts';
@@ -42,12 +43,4 @@ export function installCni({ podCidr, binDir, confDir }: CniOptions): readonly s
  * containerd before 2.0 requires a loopback plugin. It is a shell script, to avoid starting Node for one
  * command.
  */
-const loopbackPlugin = `#!/bin/sh
-case "$CNI_COMMAND" in
-  VERSION) echo '{"cniVersion":"1.0.0","supportedVersions":["0.3.0","0.3.1","0.4.0","1.0.0"]}' ;;
-  ADD)
-    nsenter --net="$CNI_NETNS" ip link set lo up >&2 || exit 1
-    version=$(sed -n 's/.*"cniVersion" *: *"\\([^"]*\\)".*/\\1/p' | head -n 1)
-    echo "{\\"cniVersion\\":\\"\${version:-1.0.0}\\",\\"interfaces\\":[{\\"name\\":\\"lo\\",\\"sandbox\\":\\"$CNI_NETNS\\"}],\\"ips\\":[],\\"dns\\":{}}" ;;
-esac
-`;
+const loopbackPlugin = embedFile(import.meta, 'cni-loopback.sh');

@@ -53,6 +53,9 @@ export type ScriptName =
   | 'application-worker'
   | 'controller-worker'
   | 'bench-worker'
+  | 'highs-thread'
+  | 'line-relay'
+  | 'scheduler-relay'
   | 'image-process'
   | 'image-digests'
   | 'store-thread';

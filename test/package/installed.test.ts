@@ -100,6 +100,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 300_000 },
     expect([list('sim'), list('sim/runner')]).toEqual([['runner'], ['go-overlay']]);
     expect(list('dist')).toEqual([
       'THIRD-PARTY-NOTICES.txt',
+      'cluster-probe.mjs',
       'cni',
       'commit',
       'console',
@@ -108,6 +109,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 300_000 },
       'stand-in.mjs',
       'sucrase.cjs',
       'view',
+      'worst-placement.mjs',
     ]);
     expect(list('dist/program')).toEqual(['cli']);
   });

@@ -3,11 +3,9 @@
  * the replay changes what the scheduler sees, and at a time that the replay chooses.
  */
 
-import type * as crypto from 'node:crypto';
-import type * as http from 'node:http';
+import { randomUUID } from 'node:crypto';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-
-import type { Load } from '../../../src/host/policies/blocking-worker.ts';
 
 export interface FedObject {
   readonly apiVersion: string;
@@ -43,21 +41,21 @@ export interface ObjectFeed {
   isWatched(): boolean;
 }
 
-/** Runs in a BlockingWorker, and so must refer to nothing outside itself. */
-export function serveObjects(load: Load, listener: FeedListener): ObjectFeed {
-  const { createServer } = load('node:http') as typeof http;
+const pathPattern =
+  /^\/(?:api|apis\/([^/]+))\/(v[^/]+)(?:\/namespaces\/([^/]+))?\/([^/]+)(?:\/([^/]+))?(?:\/([^/]+))?$/;
+const headers = { 'content-type': 'application/json' };
+
+interface Collection {
+  readonly texts: Map<string, string>;
+  /** The namespace of each watch, as a prefix of keys. */
+  readonly watches: Map<ServerResponse, string>;
+  changedAtVersion: number;
+  awaitsWatch: boolean;
+}
+
+export function serveObjects(listener: FeedListener): ObjectFeed {
   // Other users of the host can connect to the port, but do not know this prefix of the paths.
-  const prefix = `/${(load('node:crypto') as typeof crypto).randomUUID()}`;
-  const pathPattern =
-    /^\/(?:api|apis\/([^/]+))\/(v[^/]+)(?:\/namespaces\/([^/]+))?\/([^/]+)(?:\/([^/]+))?(?:\/([^/]+))?$/;
-  const headers = { 'content-type': 'application/json' };
-  interface Collection {
-    readonly texts: Map<string, string>;
-    /** The namespace of each watch, as a prefix of keys. */
-    readonly watches: Map<http.ServerResponse, string>;
-    changedAtVersion: number;
-    awaitsWatch: boolean;
-  }
+  const prefix = `/${randomUUID()}`;
   const collections = new Map<string, Collection>();
   const collectionOf = (resource: string): Collection => {
     return collections.getOrInsertComputed(resource, () => ({
@@ -70,7 +68,7 @@ export function serveObjects(load: Load, listener: FeedListener): ObjectFeed {
   for (const resource of ['pods', 'nodes']) collectionOf(resource).awaitsWatch = true;
   let version = 1;
 
-  const reject = (response: http.ServerResponse, code: number, reason: string, message: string): void =>
+  const reject = (response: ServerResponse, code: number, reason: string, message: string): void =>
     void response
       .writeHead(code, headers)
       .end(JSON.stringify({ apiVersion: 'v1', kind: 'Status', status: 'Failure', code, reason, message }));
@@ -79,7 +77,7 @@ export function serveObjects(load: Load, listener: FeedListener): ObjectFeed {
     collection: Collection,
     scope: string,
     query: URLSearchParams,
-    response: http.ServerResponse,
+    response: ServerResponse,
   ): void => {
     // After either error, an informer lists the objects instead.
     if (query.has('sendInitialEvents'))
@@ -95,7 +93,7 @@ export function serveObjects(load: Load, listener: FeedListener): ObjectFeed {
     listener.onWatch();
   };
 
-  const respond = (request: http.IncomingMessage, body: string, response: http.ServerResponse): void => {
+  const respond = (request: IncomingMessage, body: string, response: ServerResponse): void => {
     const { method = 'GET', url = '' } = request;
     const { pathname, searchParams: query } = new URL(url.slice(prefix.length), 'http://feed');
     const [, group, apiVersion, namespace = '', resource, name = '', subresource] =

@@ -2,18 +2,10 @@ import type { JsonMap } from '../../../src/api/formats/json.ts';
 import { assert } from '../../../src/base/assert.ts';
 import { plugins as builtInPlugins } from '../../../src/scheduler/plugins/registry.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
-import { BlockingWorker, scriptOf } from '../../../src/host/policies/blocking-worker.ts';
+import { BlockingWorker } from '../../../src/host/policies/blocking-worker.ts';
 import { killMillisMax } from '../../../src/host/policies/policy-process.ts';
-import { startProcessGroup } from '../../../src/host/policies/process-group.ts';
 import { connectionTo, noListener } from '../../../src/host/policies/scheduler-configuration.ts';
-import { serveObjects } from './object-feed.ts';
-import {
-  relayScheduler,
-  type Outcome,
-  type SchedulerRelayData,
-  type SchedulerRequest,
-  type SchedulerResponse,
-} from './scheduler-relay.ts';
+import type { Outcome, SchedulerRelayData, SchedulerRequest, SchedulerResponse } from './scheduler-relay.ts';
 
 export type Decision = Extract<Outcome, { type: 'bound' | 'unschedulable' }>;
 type ExtensionPoint = 'PreEnqueue' | 'QueueSort' | 'Filter' | 'PostFilter' | 'Permit' | 'PreFilter' | 'Score';
@@ -99,7 +91,7 @@ export class SchedulerProcess {
       configuration: { ...configuration, ...connectionTo(''), parallelism: 1 },
       timeoutMillis,
     };
-    this.#worker = new BlockingWorker(scriptOf(relayScheduler, startProcessGroup, serveObjects), data);
+    this.#worker = new BlockingWorker('scheduler-relay', data);
     const response = this.#request({ type: 'start' }, 'at the start');
     assert(response.type === 'started', 'the relay did not start the scheduler');
     this.#plugins = JSON.parse(response.plugins.slice(response.plugins.indexOf('{'))) as never;

@@ -9,14 +9,15 @@
  *   after the pod has left the queue, which the log line of the next pod proves.
  */
 
-import type * as fs from 'node:fs';
-import type * as os from 'node:os';
-import type * as readline from 'node:readline';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { createInterface } from 'node:readline';
+import { workerData } from 'node:worker_threads';
 
 import type { JsonMap } from '../../../src/api/formats/json.ts';
-import type { Load, Respond } from '../../../src/host/policies/blocking-worker.ts';
-import type { startProcessGroup } from '../../../src/host/policies/process-group.ts';
-import type { FedObject, serveObjects, Write } from './object-feed.ts';
+import { startProcessGroup, type ProcessGroup } from '../../../src/host/policies/process-group.ts';
+import { serveRequests, type Respond } from '../../../src/host/policies/serve-requests.ts';
+import { serveObjects, type FedObject, type Write } from './object-feed.ts';
 
 export interface SchedulerRelayData {
   readonly words: readonly string[];
@@ -65,33 +66,28 @@ export type SchedulerResponse = Outcome & {
   readonly unserved?: readonly string[];
 };
 
-/** Runs in a BlockingWorker, and so must refer to nothing outside itself. */
-export function relayScheduler(
-  { words, flags, disabledFeatures, configuration, timeoutMillis }: SchedulerRelayData,
-  load: Load,
-  startGroup: typeof startProcessGroup,
-  serve: typeof serveObjects,
-): Respond<SchedulerRequest, SchedulerResponse> {
-  const { mkdtempSync, rmSync, writeFileSync } = load('node:fs') as typeof fs;
-  const logLinesMax = 20;
-  const logLineLengthMax = 500;
-  const unservedMax = 20;
-  /** Lines that only the verbosity which drydock sets produces. */
-  const routineLine =
-    /^I.* (flags|envvar|feature_gate|configfile|reflector|shared_informer|node_tree|schedule_one)\.go:/;
-  // The scheduler ignores a pod on a node that does not exist.
-  const marker = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { namespace: 'drydock-replay', name: 'marker', uid: 'marker' },
-    spec: { nodeName: 'drydock-replay-marker', schedulerName: 'none', containers: [] },
-  };
+const logLinesMax = 20;
+const logLineLengthMax = 500;
+const unservedMax = 20;
+/** Lines that only the verbosity which drydock sets produces. */
+const routineLine =
+  /^I.* (flags|envvar|feature_gate|configfile|reflector|shared_informer|node_tree|schedule_one)\.go:/;
+// The scheduler ignores a pod on a node that does not exist.
+const marker = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { namespace: 'drydock-replay', name: 'marker', uid: 'marker' },
+  spec: { nodeName: 'drydock-replay-marker', schedulerName: 'none', containers: [] },
+};
+
+function relayScheduler(data: SchedulerRelayData): Respond<SchedulerRequest, SchedulerResponse> {
+  const { words, flags, disabledFeatures, configuration, timeoutMillis } = data;
   const log: string[] = [];
   const unserved = new Set<string>();
   const unlogged = { nodes: 0, markers: 0, pendingPods: 0 };
   const nodes = new Map<string, FedObject>();
   let reportedCount = 0;
-  let group: ReturnType<typeof startGroup> | undefined;
+  let group: ProcessGroup | undefined;
   let plugins: string | undefined;
   let attempt: { readonly key: string; readonly victims: string[]; outcome?: Outcome } | undefined;
   let failure: Outcome | undefined;
@@ -160,7 +156,7 @@ export function relayScheduler(
     else if (!routineLine.test(line)) record(line);
     recheck();
   };
-  const feed = serve(load, { onWrite, onUnserved, onWatch: () => recheck() });
+  const feed = serveObjects({ onWrite, onUnserved, onWatch: () => recheck() });
 
   /** Returns why the program has ended, after its last output. */
   const run = async (
@@ -168,10 +164,10 @@ export function relayScheduler(
     env: NodeJS.ProcessEnv,
     onOutput: typeof onLine,
   ): Promise<string> => {
-    group = startGroup(load, [...words, ...args], { stdio: ['ignore', 'pipe', 'pipe'], env });
+    group = startProcessGroup([...words, ...args], { stdio: ['ignore', 'pipe', 'pipe'], env });
     const { child, exited } = group;
     const outputs = [child.stdout!, child.stderr!].map((input) => {
-      const lines = (load('node:readline') as typeof readline).createInterface({ input });
+      const lines = createInterface({ input });
       return new Promise((resolve) =>
         lines.on('line', input === child.stdout ? onOutput : onLine).on('close', resolve),
       );
@@ -181,7 +177,7 @@ export function relayScheduler(
   };
 
   const start = async (): Promise<Outcome> => {
-    const directory = mkdtempSync(`${(load('node:os') as typeof os).tmpdir()}/drydock-scheduler-`);
+    const directory = mkdtempSync(`${tmpdir()}/drydock-scheduler-`);
     try {
       const [kubeconfig, config] = [`${directory}/kubeconfig`, `${directory}/configuration.json`];
       const clusters = [{ name: 'replay', cluster: { server: await feed.url } }];
@@ -291,3 +287,5 @@ export function relayScheduler(
     return { ...outcome, unserved: [...unserved].slice(reportedCount, (reportedCount = unserved.size)) };
   };
 }
+
+serveRequests(relayScheduler(workerData as SchedulerRelayData));

@@ -13,6 +13,8 @@ import { randomUUID } from 'node:crypto';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
+import { withVariables } from '../../../src/base/shell.ts';
+import { embedFile } from '../../../src/embed/embed-file.ts';
 import { RuntimeError, type ContainerProcess } from '../../../src/kubelet/runtime/runtime.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
 import { excerptOf, type ContainerExec } from './container-exec.ts';
@@ -31,16 +33,7 @@ export const noPipefailText =
  * shell has started. Without `pipefail`, a failed read before a pipe would look like an empty set. So if `sh` lacks that
  * option, a command with a pipe runs in bash, with the `echo` of dash.
  */
-const loopScript = `shell='sh -o pipefail'
-(set -o pipefail) 2>/dev/null || case $3 in
-  plain) shell=sh ;;
-  *) shell='bash --posix -O xpg_echo -o pipefail'; $shell -c : 2>/dev/null || exit ${noPipefailCode} ;;
-esac
-output= code=0
-while printf '%s\\n' "$1" >&2; printf '%s\\n%s %s\\n' "$output" "$1" "$code"; read -r value; do
-  output=$(VALUE=$value $shell -c "$2" </dev/null)
-  code=$?
-done`;
+const loopScript = withVariables({ noPipefailCode }, embedFile(import.meta, 'command-loop.sh'));
 
 /** The output of a command that exited with 0, or a text that continues "the command". */
 export type CommandResult = Result<string, string>;

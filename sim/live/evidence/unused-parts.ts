@@ -10,19 +10,13 @@ import { containerNameOf } from '../data/container-exec.ts';
 import { findFirstProcesses } from '../faults/container-processes.ts';
 import { runOn } from '../faults/fault-host.ts';
 import type { LiveAccess } from '../live-access.ts';
+import { embedFile } from '../../../src/embed/embed-file.ts';
 
 /**
  * Prints `idle` unless the process `$1` or a descendant has a socket besides its standard streams, or has had a child that
  * ended (field `cminflt`). Such a child may have had a short connection, which one inspection would find only at random.
  */
-export const idleScript = `inspect() {
-  stat=$(cat /proc/$1/stat 2>/dev/null) || exit 0
-  [ "$(echo "\${stat##*) }" | cut -d ' ' -f 9)" = 0 ] || exit 0
-  ! ls -l /proc/$1/fd | grep -v ' [012] -> ' | grep -q 'socket:' || exit 0
-  for child in $(cat /proc/$1/task/*/children); do inspect "$child"; done
-}
-inspect "$1"
-echo idle`;
+export const idleScript = embedFile(import.meta, 'is-idle.sh');
 
 /** Prints a file below the directory `$1`, or an error if that is gone. */
 export const firstFileScript = `find "$1"/ ! -type d 2>&1 | head -n 1`;

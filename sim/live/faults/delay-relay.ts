@@ -10,14 +10,12 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 
+import { embedFile } from '../../../src/embed/embed-file.ts';
 import { firstOutputOf, release, toolEnvironment } from '../../../src/host/namespaces/commands.ts';
 import { inlineNodeCommand } from '../../../src/platform/os/process/signals.ts';
 import { queueBytesOf, relayRemote, vxlanPort, type Shape } from './shaping-script.ts';
 
 const [address, port] = ['169.254.0.1', 4790];
-/** Packets are dropped while the relay holds this much. */
-const heldBytesMax = 128 * 1024 * 1024;
-const vxlanHeaderBytes = 8;
 
 export const relayNetworkScript = `ip -batch - <<'END'
 link set lo up
@@ -28,37 +26,7 @@ END
 nft 'table ip relay { chain output { type nat hook output priority 0; ip daddr ${relayRemote} udp dport ${vxlanPort} dnat to ${address}:${port}; }; }'`;
 
 /** Each line of its input has the settings of one line. */
-const program = `
-const lines = new Map();
-let heldBytes = 0;
-const socket = require('node:dgram').createSocket({ type: 'udp4', recvBufferSize: 1 << 24, sendBufferSize: 1 << 24 });
-const flush = (line) => {
-  while (line.first !== undefined && line.first.due <= performance.now()) {
-    heldBytes -= line.first.packet.length;
-    socket.send(line.first.packet, ${vxlanPort}, '${address}', () => {});
-    line.first = line.first.next;
-  }
-  if (line.first !== undefined) setTimeout(flush, line.first.due - performance.now(), line);
-};
-socket.on('message', (packet) => {
-  const [line, now] = [lines.get(packet.readUIntBE(4, 3)), performance.now()];
-  if (line === undefined || heldBytes > ${heldBytesMax}) return;
-  const { low, high, millisPerByte, queueBytes } = line;
-  if (millisPerByte > 0 && line.busyUntil - now > queueBytes * millisPerByte) return;
-  line.busyUntil = Math.max(line.busyUntil, now) + (packet.length - ${vxlanHeaderBytes}) * millisPerByte;
-  const held = { packet, due: line.busyUntil + low + Math.random() * (high - low) };
-  heldBytes += packet.length;
-  if (line.first !== undefined) return void (line.last = line.last.next = held);
-  line.first = line.last = held;
-  flush(line);
-});
-socket.bind(${port}, () => {
-  console.log();
-  require('node:readline').createInterface(process.stdin).on('close', process.exit).on('line', (text) => {
-    const settings = JSON.parse(text);
-    lines.set(settings.id, Object.assign(lines.get(settings.id) ?? {}, settings, { busyUntil: 0 }));
-  });
-});`;
+const program = embedFile(import.meta, 'delay-relay-child.cjs');
 
 export class DelayRelay {
   /** The file descriptor of the relay's network namespace. */
@@ -73,7 +41,8 @@ export class DelayRelay {
 
   /** `prefix` enters the user namespace of the hosts. `onExit` is called however the process ends. */
   static async open(prefix: readonly string[], onExit: () => void): Promise<DelayRelay> {
-    const shell = ['sh', '-ec', `${relayNetworkScript}\nexec "$0" "$@"`, ...inlineNodeCommand(program)];
+    const node = [...inlineNodeCommand(program), JSON.stringify({ address, port, vxlanPort })];
+    const shell = ['sh', '-ec', `${relayNetworkScript}\nexec "$0" "$@"`, ...node];
     const [first, ...args] = [...prefix, 'unshare', '--net', ...shell];
     const child = spawn(first!, args, { detached: true, env: { PATH: toolEnvironment()['PATH'] } });
     await firstOutputOf('start the process that delays packets', child);

@@ -3,6 +3,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 
 import { UserError } from '../../../src/base/user-error.ts';
+import { embedFile } from '../../../src/embed/embed-file.ts';
 import { failureOf, isInstalled, outputOf, toolEnvironment } from '../../../src/host/namespaces/commands.ts';
 import { installRemedy, moduleRemedy } from '../../../src/host/namespaces/remedies.ts';
 import { optionalParts } from '../../../src/host/namespaces/support.ts';
@@ -15,15 +16,7 @@ import { shapingScript, type Disciplines, type LineKind, type Shape } from './sh
 const sample: Shape = { latencyMillis: [1, 2], bytesPerSecond: 1e6, loss: 0.1 };
 
 /** Exits with 0 if `ss` can close a connection. Without kernel support, `ss` itself reports no error. */
-const resetProgram = `const net = require('node:net');
-net.createServer((socket) => socket.on('error', () => {})).listen(1, '127.0.0.1', () =>
-  net.connect(1, '127.0.0.1', () => {
-    const listed = () => require('node:child_process').execSync('ss --kill --tcp --no-header state established').length;
-    listed();
-    if (listed() === 0) process.exit(0);
-    console.error('the kernel cannot close the sockets of other processes');
-    process.exit(1);
-  }).on('error', () => {}));`;
+const resetProgram = embedFile(import.meta, 'can-reset-connections.cjs');
 
 /**
  * Checks the features that the steps of a scenario need. `known` has the problems that the caller has found.

@@ -15,7 +15,9 @@ import {
   selectedNodeAnnotation,
 } from '../../../src/api/storage/binding.ts';
 import type { PersistentVolume } from '../../../src/api/types/storage.ts';
+import { withVariables } from '../../../src/base/shell.ts';
 import { localPathDirectoryDefault } from '../../../src/controllers/storage/local-path-decision.ts';
+import { embedFile } from '../../../src/embed/embed-file.ts';
 import { isSameBoot, runOn, type FaultHost } from './fault-host.ts';
 
 const mounts = '/run/drydock-volumes';
@@ -39,14 +41,7 @@ mkdir -m 777 ${mounts}/"$1"/data
 ln -sfT ${mounts}/"$1"/data ${links}/"$1"`;
 
 /** A tmpfs cannot shrink below its use, which can grow meanwhile. The filler takes the margin, and the pod cannot see it. */
-const fillScript = `cd ${mounts}/"$1"
-for attempt in $(seq ${shrinkAttemptsMax}); do
-  set -- $(stat -f -c '%b %f %S' .)
-  ! mount -n -o remount,size=$((($1 - $2) * $3 + attempt * attempt * 1048576)) "$PWD" 2>/dev/null || {
-    cat /dev/zero >>filler 2>/dev/null || exit 0
-  }
-done
-echo 'the volume grows too fast' >&2; exit 1`;
+const fillScript = withVariables({ mounts, shrinkAttemptsMax }, embedFile(import.meta, 'fill-volume.sh'));
 
 const freeScript = `mount -n -o remount,size=${size} ${mounts}/"$1"; rm -f ${mounts}/"$1"/filler`;
 const removeScript = `rm -f ${links}/"$1"; [ ! -d ${mounts}/"$1" ] || umount -n -l ${mounts}/"$1"`;

@@ -3,6 +3,7 @@
 import { File } from 'node:buffer';
 import { constants, createContext, Script, type Context } from 'node:vm';
 
+import { embedFile } from '../../../src/embed/embed-file.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { memoryCheckName } from './memory-checks.ts';
 import { timeAndLocale } from './time-and-locale.ts';
@@ -35,52 +36,7 @@ const languageTypes =
  * Replaces what the language itself provides of randomness, threads and garbage
  * collection. Node's modules return objects of the outer realm, so `instanceof` accepts those too.
  */
-const prelude = new Script(
-  `'use strict';
-({ random, deny, checkMemory, isGuestFile, languageTypes, outer }) => {
-  for (const name of languageTypes) {
-    const type = globalThis[name];
-    const isInstance = (constructor, value) => Function.prototype[Symbol.hasInstance].call(constructor, value);
-    Object.defineProperty(type, Symbol.hasInstance, {
-      value(value) {
-        return isInstance(this, value) || (this.prototype === type.prototype && isInstance(outer[name], value));
-      },
-    });
-  }
-  // Node's EventEmitter throws an unhandled error as it is only if it is an instance of the outer Error.
-  Object.setPrototypeOf(Error.prototype, outer.Error.prototype);
-  Math.random = random;
-
-  // Packages have no memory checks of their own (memory-checks.ts).
-  for (const [{ prototype }, name] of [[Array, 'push'], [Map, 'set'], [Set, 'add']]) {
-    const real = prototype[name];
-    prototype[name] = function (...args) {
-      checkMemory();
-      return Reflect.apply(real, this, args);
-    };
-  }
-
-  // The frames of drydock would make a stack depend on where it is installed.
-  Error.prepareStackTrace = (error, frames) =>
-    [Error.prototype.toString.call(error), ...frames.filter((frame) => isGuestFile(frame.getFileName()))].join('\\n    at ');
-
-  globalThis.WeakRef = class WeakRef {
-    #target;
-    constructor(target) { this.#target = target; }
-    deref() { return this.#target; }
-  };
-  globalThis.FinalizationRegistry = class FinalizationRegistry { register() {} unregister() { return false; } };
-  Atomics.wait = Atomics.waitAsync = () => deny('wait on the real clock with Atomics.wait');
-  const { Module, Instance } = WebAssembly;
-  WebAssembly.compile = async (bytes) => new Module(bytes);
-  WebAssembly.instantiate = async (source, imports) => {
-    if (source instanceof Module) return new Instance(source, imports);
-    const module = new Module(source);
-    return { module, instance: new Instance(module, imports) };
-  };
-}`,
-  { filename: 'drydock:prelude' },
-);
+const prelude = new Script(embedFile(import.meta, 'realm-prelude.cjs'), { filename: 'drydock:prelude' });
 
 /** Loads the globals that Node loads on first use, which must not happen inside a simulation. */
 export function loadSharedGlobals(): Record<string, unknown> {

@@ -9,20 +9,11 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 
 import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
+import { embedFile } from '../../../src/embed/embed-file.ts';
 
 const startMillisMax = 30_000;
 /** It has its own thread, because the caller blocks until Helm exits. */
-const server = `
-import('node:worker_threads').then(async ({ workerData: { documents, port } }) => {
-  const server = (await import('node:http')).createServer(({ url }, response) => {
-    const document = documents.get(url.split('?')[0]);
-    response.writeHead(document ? 200 : 404, { 'content-type': 'application/json' }).end(JSON.stringify(document));
-  });
-  server.listen(0, '127.0.0.1', () => {
-    Atomics.store(port, 0, server.address().port);
-    Atomics.notify(port, 0);
-  });
-});`;
+const server = embedFile(import.meta, 'discovery-thread.cjs');
 
 export interface ServedKind {
   readonly apiVersion: string;

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { encodeUtf8 } from '../../base/bytes.ts';
+import { embedFile } from '../../embed/embed-file.ts';
 import { blobPath, digestOf } from '../../kubelet/runtime/images/blob-download.ts';
 import { layerNameOf, readImageList, writeImageList } from '../../kubelet/runtime/images/image-list.ts';
 import type { StoredImage } from '../../kubelet/runtime/images/image-list.ts';
@@ -23,15 +24,7 @@ export const nodeImagesDirectory = 'images';
  * Reads pairs of lines with a source and a target, and copies what is missing through the directory `$1`. Hard links
  * need no space, and leave the source intact. They fail across file systems.
  */
-const copyScript = `mkdir "$1"
-while read -r from && read -r to; do
-  ! [ -e "$to" ] || continue
-  cp -al "$from" "$1/draft" 2>/dev/null || { rm -rf "$1/draft"; cp -a "$from" "$1/draft"; }
-  sync -f "$1"
-  mv -T "$1/draft" "$to"
-done
-sync -f "$1"
-rmdir "$1"`;
+const copyScript = embedFile(import.meta, 'copy-layers.sh');
 
 export function hasNodeImages(agent: string): boolean {
   return existsSync(join(agent, nodeImagesDirectory, nodeListFile));

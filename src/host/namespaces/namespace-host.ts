@@ -9,6 +9,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 
 import { assert, must } from '../../base/assert.ts';
+import { embedFile } from '../../embed/embed-file.ts';
 import { lastChildOf, signalIfRunning } from '../managed-process.ts';
 import { createCgroups, removeCgroups } from './cgroups.ts';
 import { firstOutputOf, requireSuccess, runCommand, toolEnvironment, type Output } from './commands.ts';
@@ -16,16 +17,7 @@ import { bootCommand, enterCgroups, idleInitScript, setupScript, type HostLayout
 import { bridgeName, type HostSwitch } from './host-switch.ts';
 
 /** It spares the init process and its first child, which keep the host up, and the script's own parent. */
-const terminateScript = `read -r idle _ </proc/1/task/1/children
-others() {
-  pids=
-  for entry in /proc/[0-9]*; do
-    case \${entry#/proc/} in 1 | $idle | $$ | $PPID) ;; *) pids="$pids \${entry#/proc/}" ;; esac
-  done
-  [ -n "$pids" ]
-}
-! others || kill $pids
-while others; do sleep 0.05; done`;
+const terminateScript = embedFile(import.meta, 'terminate-processes.sh');
 
 export interface NamespaceHostOptions extends HostLayout {
   /** An IPv4 address in a /24 subnet. */

@@ -1,10 +1,11 @@
 /** The thread behind policy-process.ts. It performs the child's I/O while the scheduler's thread is blocked. */
 
-import type * as childProcess from 'node:child_process';
+import type { ChildProcessByStdio } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
+import { workerData } from 'node:worker_threads';
 
-import type { Load, Respond } from './blocking-worker.ts';
-import type { startProcessGroup } from './process-group.ts';
+import { startProcessGroup } from './process-group.ts';
+import { serveRequests, type Respond } from './serve-requests.ts';
 
 export interface RelayData {
   readonly words: readonly string[];
@@ -18,14 +19,9 @@ export type RelayRequest = string | { readonly graceMillis: number };
 /** A line of the child, or why there is none. */
 export type RelayResponse = string | { readonly problem: string };
 
-/** Runs in a BlockingWorker, and so must refer to nothing outside itself. */
-export function relayLines(
-  { words, env, lineLengthMax }: RelayData,
-  load: Load,
-  startGroup: typeof startProcessGroup,
-): Respond<RelayRequest, RelayResponse> {
-  const group = startGroup(load, words, { stdio: ['pipe', 'pipe', 'inherit'], env });
-  const child = group.child as childProcess.ChildProcessByStdio<Writable, Readable, null>;
+function relayLines({ words, env, lineLengthMax }: RelayData): Respond<RelayRequest, RelayResponse> {
+  const group = startProcessGroup(words, { stdio: ['pipe', 'pipe', 'inherit'], env });
+  const child = group.child as ChildProcessByStdio<Writable, Readable, null>;
   // The exit status explains a failed write.
   child.stdin.on('error', () => {});
 
@@ -53,3 +49,5 @@ export function relayLines(
 
   return (request) => (typeof request === 'string' ? exchange(request) : stop(request.graceMillis));
 }
+
+serveRequests(relayLines(workerData as RelayData));

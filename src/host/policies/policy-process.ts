@@ -1,7 +1,6 @@
 import { environmentWithoutDebugger } from '../../platform/os/process/signals.ts';
-import { BlockingWorker, scriptOf } from './blocking-worker.ts';
-import { relayLines, type RelayData, type RelayRequest, type RelayResponse } from './line-relay.ts';
-import { startProcessGroup } from './process-group.ts';
+import { BlockingWorker } from './blocking-worker.ts';
+import type { RelayData, RelayRequest, RelayResponse } from './line-relay.ts';
 
 const lineLengthMax = 16 * 2 ** 20;
 /** How long a child may take to exit after its input has closed, for example to save a model. */
@@ -16,7 +15,7 @@ export class PolicyProcess {
 
   constructor(words: readonly string[]) {
     const data: RelayData = { words, env: environmentWithoutDebugger(), lineLengthMax };
-    this.#worker = new BlockingWorker(scriptOf(relayLines, startProcessGroup), data);
+    this.#worker = new BlockingWorker('line-relay', data);
   }
 
   /** Writes `text`, and returns the child's next line. Returns undefined after `timeoutMillis`. */

@@ -1,22 +1,15 @@
-import type * as childProcess from 'node:child_process';
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 
-import type { Load } from './blocking-worker.ts';
-
-interface ProcessGroup {
-  readonly child: childProcess.ChildProcess;
+export interface ProcessGroup {
+  readonly child: ChildProcess;
   /** Resolves with the reason for which the child no longer runs. */
   readonly exited: Promise<string>;
   /** Kills the child and its descendants after this time, and waits until they are gone. */
   stop(graceMillis: number): Promise<void>;
 }
 
-/** Starts a child that cannot outlive this process. It runs in a BlockingWorker, and so must refer to nothing outside itself. */
-export function startProcessGroup(
-  load: Load,
-  words: readonly string[],
-  options: childProcess.SpawnOptions,
-): ProcessGroup {
-  const { spawn } = load('node:child_process') as typeof childProcess;
+/** Starts a child that cannot outlive this process. */
+export function startProcessGroup(words: readonly string[], options: SpawnOptions): ProcessGroup {
   // Windows has no process groups. It kills a child that is not detached when this process exits.
   const hasGroups = process.platform !== 'win32';
   // The child leads a process group, which includes the processes that it starts.

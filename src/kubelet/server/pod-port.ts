@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import { embedFile } from '../../embed/embed-file.ts';
 import { searchPath } from '../../linux/network-commands.ts';
 import { NetworkError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -14,18 +15,7 @@ export interface PodEndpoint {
  * A Perl program that connects to a port on localhost, prints one byte to confirm it, and relays in both
  * directions until the server closes.
  */
-const relay = `
-sub dial { IO::Socket::IP->new(PeerHost => $_[0], PeerPort => $ARGV[0], GetAddrInfoFlags => 0, Timeout => 5) }
-my $socket = dial('127.0.0.1') // dial('::1') // exit 1;
-sub copy { while (sysread $_[0], my $bytes, 65536) { print { $_[1] } $bytes or last } }
-$| = 1;
-print '+';
-my $upward = fork // exit 1;
-if ($upward == 0) { copy(STDIN, $socket); shutdown $socket, 1; exit }
-close STDIN;
-copy($socket, STDOUT);
-kill KILL => $upward;
-wait;`;
+const relay = embedFile(import.meta, 'pod-port-relay.pl');
 
 /**
  * Connects to a pod's port at the pod's IP, and falls back to the pod's localhost, where debuggers and admin

@@ -62,6 +62,8 @@ const packageOutputs = [
   'dist/program/cli',
   'dist/cni',
   'dist/stand-in.mjs',
+  'dist/worst-placement.mjs',
+  'dist/cluster-probe.mjs',
   'dist/console',
   'dist/view',
   'dist/sucrase.cjs',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { build } from 'rolldown';
 
 import { mutate } from '../../../bench/mutants/bundle.ts';
-import { packageBundles } from '../../../rolldown.config.js';
+import { embedFiles, packageBundles } from '../../../rolldown.config.js';
 
 const isPlanted = (name: string): string => `process.env.PLANTED_BUG === '${name}'`;
 
@@ -43,7 +43,7 @@ export async function bundleWithBugs(directory: string): Promise<(bug: string) =
     input: { drydock: input.drydock, 'store-thread': input['store-thread'] },
     platform: 'node',
     external,
-    plugins: [mutate({ name: 'of the soak test', edits })],
+    plugins: [mutate({ name: 'of the soak test', edits }), embedFiles],
     checks: { pluginTimings: false },
     output: { dir },
   });

@@ -1,11 +1,14 @@
 /** Builds the pods that run the probe on any runtime, from what a node already has. */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
 import type { NewObject } from '../../../api/types/meta.ts';
 import type { Node } from '../../../api/types/node.ts';
 import type { Pod } from '../../../api/types/pod.ts';
 import { hostImage } from '../../../api/pods/host-image.ts';
-import { installDirectory, nodejsAnnotation } from '../../program.ts';
-import { probeArguments, type ProbeTask } from './probe.ts';
+import { installDirectory, nodejsAnnotation, packageDirectory } from '../../program.ts';
+import type { ProbeTask } from './probe.ts';
 
 /** Where a pod with the role `write` has the claim of its own name. */
 export const claimPath = '/drydock-check';
@@ -23,12 +26,15 @@ export function probePod(name: string, node: Node, task: ProbeTask, lifetimeSeco
   const path = { name: 'PATH', value: `${installDirectory}/bin:/usr/local/bin:/usr/bin` };
   const hostPaths = hostPathsOf(node, nodejs);
   const hasClaim = task.role === 'write';
+  // The node may run another release, so the pod gets the text of the program.
+  const program = readFileSync(join(packageDirectory, 'dist/cluster-probe.mjs'), 'utf8');
+  const command = [nodejs ?? 'node', '--input-type=module', '--eval', program, JSON.stringify(task)];
   const container = {
     name: 'probe',
     image: isContainerd ? localImageOf(node) : hostImage,
     imagePullPolicy: 'IfNotPresent' as const,
     // The kubelet replaces $$ with $.
-    command: [nodejs ?? 'node', ...probeArguments(task)].map((word) => word.replaceAll('$', () => '$$')),
+    command: command.map((word) => word.replaceAll('$', () => '$$')),
     env: [
       { name: 'POD_IP', valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } },
       ...(isContainerd ? [path] : []),

@@ -1,8 +1,8 @@
-/** The program in the pods of `drydock check --cluster`. It runs on the Node.js of the node's agent. */
+/** The program in the pods of `drydock check --cluster`. It runs on the Node.js of the node's agent. Its argument is a ProbeTask. */
 
-import type * as dnsModule from 'node:dns/promises';
-import type * as fsModule from 'node:fs';
-import type * as netModule from 'node:net';
+import * as dns from 'node:dns/promises';
+import * as fs from 'node:fs';
+import * as net from 'node:net';
 
 interface CallTask {
   readonly role: 'call';
@@ -37,123 +37,107 @@ export interface CallReport {
   readonly outside?: LookupReport | undefined;
 }
 
-/** Returns the arguments of `node` that run a task. */
-export function probeArguments(task: ProbeTask): readonly string[] {
-  const modules = "require('node:net'), require('node:dns/promises'), require('node:fs')";
-  return ['--eval', `(${probe.toString()})(${JSON.stringify(task)}, ${modules})`];
+const retryMillis = 300;
+// Virtual interfaces pass a long write as one offloaded segment, whatever their MTU. The shorter writes fill
+// exactly one packet, with IPv6 or IPv4 and with or without VXLAN.
+const largeSizes = [1358, 1398, 1428, 1448, 32_768];
+
+/** Sends messages of these sizes, each after the echo of the one before. */
+async function echo(host: string, port: number, sizes: readonly number[]): Promise<void> {
+  const socket = net.connect({ host, port, noDelay: true });
+  await new Promise((resolve, reject) => socket.on('connect', resolve).on('error', reject));
+  const chunks = socket[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
+  for (const size of sizes) {
+    socket.write(Buffer.alloc(size));
+    for (let received = 0; received < size;) {
+      const chunk = await chunks.next();
+      if (chunk.done === true) throw new Error('connection closed');
+      received += chunk.value.length;
+    }
+  }
+  socket.destroy();
 }
 
-/** Only the text of this function reaches the pod, so it must not use any other value of this program. */
-async function probe(
-  task: ProbeTask,
-  net: typeof netModule,
-  dns: typeof dnsModule,
-  fs: typeof fsModule,
-): Promise<void> {
-  const retryMillis = 300;
-  // Virtual interfaces pass a long write as one offloaded segment, whatever their MTU. The shorter writes fill
-  // exactly one packet, with IPv6 or IPv4 and with or without VXLAN.
-  const largeSizes = [1358, 1398, 1428, 1448, 32_768];
-
-  /** Sends messages of these sizes, each after the echo of the one before. */
-  async function echo(host: string, port: number, sizes: readonly number[]): Promise<void> {
-    const socket = net.connect({ host, port, noDelay: true });
-    await new Promise((resolve, reject) => socket.on('connect', resolve).on('error', reject));
-    const chunks = socket[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
-    for (const size of sizes) {
-      socket.write(Buffer.alloc(size));
-      for (let received = 0; received < size;) {
-        const chunk = await chunks.next();
-        if (chunk.done === true) throw new Error('connection closed');
-        received += chunk.value.length;
-      }
-    }
-    socket.destroy();
-  }
-
-  /** Attempts overlap, so that neither a lost packet nor a slow host causes a failure. */
-  async function retry(millisMax: number, attempt: () => Promise<void>): Promise<string> {
-    let problem = 'timeout';
-    const running: Promise<boolean>[] = [];
-    for (let millis = 0; millis < millisMax; millis += retryMillis) {
-      running.push(
-        new Promise((resolve) => {
-          attempt().then(
-            () => resolve(true),
-            (error: NodeJS.ErrnoException) => (problem = error.code ?? error.message),
-          );
-        }),
-      );
-      const pause = new Promise<boolean>((resolve) => setTimeout(resolve, retryMillis, false));
-      if (await Promise.race([...running, pause])) return '';
-    }
-    return problem;
-  }
-
-  async function lookUp({ namespace, clusterIP, millisMax }: CallTask): Promise<CallReport['dns']> {
-    const settings = fs.existsSync('/etc/resolv.conf') ? fs.readFileSync('/etc/resolv.conf', 'utf8') : '';
-    const domain = settings.split(/\s+/).find((word) => word.startsWith(`${namespace}.svc.`));
-    const server = /^nameserver\s+(\S+)/m.exec(settings)?.[1];
-    if (domain === undefined || server === undefined) return undefined;
-    const [udp, tcp] = await Promise.all([
-      retry(millisMax, async () => {
-        // A resolver that is used again would cache a negative response.
-        const resolver = new dns.Resolver({ timeout: 2 * millisMax, tries: 1 });
-        resolver.setServers([server]);
-        const name = `echo.${domain}.`;
-        const [address] = await (net.isIPv6(clusterIP) ? resolver.resolve6(name) : resolver.resolve4(name));
-        if (address !== clusterIP && address !== serviceAddressOf(clusterIP))
-          throw new Error(`wrong address ${address}`);
+/** Attempts overlap, so that neither a lost packet nor a slow host causes a failure. */
+async function retry(millisMax: number, attempt: () => Promise<void>): Promise<string> {
+  let problem = 'timeout';
+  const running: Promise<boolean>[] = [];
+  for (let millis = 0; millis < millisMax; millis += retryMillis) {
+    running.push(
+      new Promise((resolve) => {
+        attempt().then(
+          () => resolve(true),
+          (error: NodeJS.ErrnoException) => (problem = error.code ?? error.message),
+        );
       }),
-      retry(millisMax, () => echo(server, 53, [])),
+    );
+    const pause = new Promise<boolean>((resolve) => setTimeout(resolve, retryMillis, false));
+    if (await Promise.race([...running, pause])) return '';
+  }
+  return problem;
+}
+
+async function lookUp({ namespace, clusterIP, millisMax }: CallTask): Promise<CallReport['dns']> {
+  const settings = fs.existsSync('/etc/resolv.conf') ? fs.readFileSync('/etc/resolv.conf', 'utf8') : '';
+  const domain = settings.split(/\s+/).find((word) => word.startsWith(`${namespace}.svc.`));
+  const server = /^nameserver\s+(\S+)/m.exec(settings)?.[1];
+  if (domain === undefined || server === undefined) return undefined;
+  const [udp, tcp] = await Promise.all([
+    retry(millisMax, async () => {
+      // A resolver that is used again would cache a negative response.
+      const resolver = new dns.Resolver({ timeout: 2 * millisMax, tries: 1 });
+      resolver.setServers([server]);
+      const name = `echo.${domain}.`;
+      const [address] = await (net.isIPv6(clusterIP) ? resolver.resolve6(name) : resolver.resolve4(name));
+      if (address !== clusterIP && address !== serviceAddressOf(clusterIP))
+        throw new Error(`wrong address ${address}`);
+    }),
+    retry(millisMax, () => echo(server, 53, [])),
+  ]);
+  return { server, udp, tcp };
+}
+
+async function lookUpOutside(name: string): Promise<LookupReport> {
+  const resolver = new dns.Resolver({ timeout: 2000, tries: 2 });
+  const problem = await resolver.resolve4(`${name}.`).then(
+    () => '',
+    (error: NodeJS.ErrnoException) => error.code ?? error.message,
+  );
+  return { servers: resolver.getServers().join(', '), problem };
+}
+
+function finish(report: object): void {
+  fs.writeFileSync(process.env['DRYDOCK_TERMINATION_LOG'] ?? '/dev/termination-log', JSON.stringify(report));
+  process.exit();
+}
+
+/** Under `drydock up`, each node has its own address for a Service. */
+function serviceAddressOf(clusterIP: string): string {
+  return process.env['ECHO_SERVICE_HOST'] ?? clusterIP;
+}
+
+const task = JSON.parse(process.argv[1]!) as ProbeTask;
+if (task.role === 'serve') {
+  net
+    .createServer({ noDelay: true }, (socket) => socket.on('error', () => {}).pipe(socket))
+    .listen(task.port, process.env['POD_IP'], () => process.stdout.write('listening\n'));
+  // PID 1 has no default action for signals.
+  process.on('SIGTERM', () => process.exit());
+} else if (task.role === 'write') {
+  fs.writeFileSync(task.file, 'written', { flush: true });
+  if (fs.readFileSync(task.file, 'utf8') !== 'written') throw new Error('the file has other contents');
+} else if (task.role === 'resolve') {
+  finish(await lookUpOutside(task.outsideName));
+} else {
+  const calls = task.targets.map(async ({ address, port }) => {
+    const [small, large, service] = await Promise.all([
+      retry(task.millisMax, () => echo(address, port, [1])),
+      retry(task.millisMax, () => echo(address, port, largeSizes)),
+      retry(task.millisMax, () => echo(serviceAddressOf(task.clusterIP), port, [1])),
     ]);
-    return { server, udp, tcp };
-  }
-
-  async function lookUpOutside(name: string): Promise<LookupReport> {
-    const resolver = new dns.Resolver({ timeout: 2000, tries: 2 });
-    const problem = await resolver.resolve4(`${name}.`).then(
-      () => '',
-      (error: NodeJS.ErrnoException) => error.code ?? error.message,
-    );
-    return { servers: resolver.getServers().join(', '), problem };
-  }
-
-  function finish(report: object): void {
-    fs.writeFileSync(
-      process.env['DRYDOCK_TERMINATION_LOG'] ?? '/dev/termination-log',
-      JSON.stringify(report),
-    );
-    process.exit();
-  }
-
-  /** Under `drydock up`, each node has its own address for a Service. */
-  function serviceAddressOf(clusterIP: string): string {
-    return process.env['ECHO_SERVICE_HOST'] ?? clusterIP;
-  }
-
-  if (task.role === 'serve') {
-    net
-      .createServer({ noDelay: true }, (socket) => socket.on('error', () => {}).pipe(socket))
-      .listen(task.port, process.env['POD_IP'], () => process.stdout.write('listening\n'));
-    // PID 1 has no default action for signals.
-    process.on('SIGTERM', () => process.exit());
-  } else if (task.role === 'write') {
-    fs.writeFileSync(task.file, 'written', { flush: true });
-    if (fs.readFileSync(task.file, 'utf8') !== 'written') throw new Error('the file has other contents');
-  } else if (task.role === 'resolve') {
-    finish(await lookUpOutside(task.outsideName));
-  } else {
-    const calls = task.targets.map(async ({ address, port }) => {
-      const [small, large, service] = await Promise.all([
-        retry(task.millisMax, () => echo(address, port, [1])),
-        retry(task.millisMax, () => echo(address, port, largeSizes)),
-        retry(task.millisMax, () => echo(serviceAddressOf(task.clusterIP), port, [1])),
-      ]);
-      return { small, large, service };
-    });
-    const inside = await lookUp(task);
-    const outside = inside?.udp === '' ? await lookUpOutside(task.outsideName) : undefined;
-    finish({ dns: inside, outside, targets: await Promise.all(calls) });
-  }
+    return { small, large, service };
+  });
+  const inside = await lookUp(task);
+  const outside = inside?.udp === '' ? await lookUpOutside(task.outsideName) : undefined;
+  finish({ dns: inside, outside, targets: await Promise.all(calls) });
 }

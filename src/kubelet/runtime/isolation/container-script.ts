@@ -10,7 +10,8 @@
  * - S3: No tool runs after a volume has covered the tools, because they have the host's privileges.
  */
 
-import { quote, quoteAll } from '../../../base/shell.ts';
+import { quote, quoteAll, withVariables } from '../../../base/shell.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import { cgroupRoot } from './cgroups.ts';
 import { needsNodev } from './container-mounts.ts';
 import type { MountTables } from './container-mounts.ts';
@@ -29,14 +30,7 @@ attempt() { output=$("$@" 2>&1) || fail $output; }`;
  * Copies a directory into an existing one. Further arguments are options of the extraction. cp must never copy a
  * symbolic link, because that of the Rust coreutils 0.8.0 changes the mode of the link's target on the host.
  */
-export const copyTreeFunction = `copyTree() {
-  from=$1 to=$2
-  shift 2
-  readError=$({
-    { cd "$from" && tar -c -f - --sparse --xattrs --numeric-owner . || echo $? >&4; } |
-      { cd "$to" && tar -x -p -f - --numeric-owner "$@"; }
-  } 4>&1) && [ -z "$readError" ]
-}`;
+export const copyTreeFunction = embedFile(import.meta, 'copy-tree.sh');
 
 /**
  * The only child of this shell is the first process of the new PID namespace. `unshare --fork` is not used,
@@ -280,21 +274,10 @@ function handOverStreams({ privileges }: ContainerSpec): string {
  * Shell functions that create mount points. Like runc, they create the target of a dangling symbolic link,
  * such as /var/run in an image without /run.
  */
-const createPathFunctions = `resolveDangling() {
-  resolved=$1 prefix=$1
-  while [ -n "$prefix" ] && ! [ -e "$prefix" ]; do
-    if [ -L "$prefix" ]; then resolved=$(${tool('realpath')} -m "$1" 2>&1) || fail $resolved; return 0; fi
-    prefix=\${prefix%/*}
-  done
-  return 1
-}
-makeDirectory() { [ -d "$1" ] || { resolveDangling "$1"; attempt ${mkdir} "$resolved"; }; }
-makeFile() {
-  ! [ -e "$1" ] || return 0
-  resolveDangling "$1"
-  [ -d "\${resolved%/*}/" ] || attempt ${mkdir} "\${resolved%/*}"
-  true 2>&- >"$resolved" || fail cannot create the mount point "$1"
-}`;
+const createPathFunctions = withVariables(
+  { realpathTool: tool('realpath'), mkdirTool: mkdir },
+  embedFile(import.meta, 'create-paths.sh'),
+);
 
 /**
  * Enforces invariant S3 (above) with shell builtins. Exactly four mounts may match: the root, /proc, the

@@ -1,3 +1,4 @@
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { ProcessSpec } from '../../../platform/processes.ts';
 import type { ExecOptions } from '../runtime.ts';
 import { inTerminal, quote } from '../../../base/shell.ts';
@@ -25,20 +26,7 @@ export interface ExecTarget {
  * The `cat` of the Rust coreutils cannot be a relay. It waits for the socket in splice(2), which locks the pipe, so
  * the command would hang when it closes its end.
  */
-export const withPipes = `exec 3<&0 7>&2 2>/dev/null
-{ dd bs=64k <&3 3<&- 7>&- & } | {
-  exec 3<&0
-  : | {
-    exec 4>/proc/self/fd/0 6<&0
-    dd bs=64k <&6 3<&- 4>&- 7>&- &
-    : | {
-      exec 5>/proc/self/fd/0 6<&0
-      dd bs=64k <&6 >&7 3<&- 4>&- 5>&- &
-      exec <&3 >&4 2>&5 3<&- 4>&- 5>&- 6<&- 7>&-
-      enter "$@"
-    }
-  }
-}`;
+export const withPipes = embedFile(import.meta, 'with-pipes.sh');
 
 /** Returns the host command that runs a program in a container, with the privileges of its first process. */
 export function buildExecCommand(

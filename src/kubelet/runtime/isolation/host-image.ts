@@ -8,6 +8,7 @@
  *   they cannot be listed, the container does not start.
  */
 
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { RuntimeError } from '../runtime.ts';
 import { runScript } from './host-access.ts';
@@ -37,25 +38,7 @@ export const systemDirectories =
  * Arguments: the directories to show, `--`, and the private paths. Prints paths without symbolic links, each after a
  * letter: `s` to show, and to mask a `d`irectory, a `f`ile or a `m`issing path. find exits with 1 if a file vanishes.
  */
-const script = `
-while [ "$1" != -- ]; do
-  if [ -r "$1" ] && cd -P "$1" 2>/dev/null; then printf 's%s\\0' "$PWD"; fi
-  shift
-done
-shift
-for path; do
-  set -- "$@" "$path"[._-]*
-done
-for path; do
-  if [ -e "$path" ]; then
-    if [ -d "$path" ]; then printf d; else printf f; fi
-    realpath -z "$path" || exit
-  else
-    case $path in *'[._-]*') ;; *) printf 'm%s\\0' "$path" ;; esac
-  fi
-done
-find /etc/ ! -perm -004 -prune \\( -type d -printf 'd%p\\0' -o -printf 'f%p\\0' \\) 2>/dev/null
-[ $? -le 1 ]`;
+const script = embedFile(import.meta, 'host-image.sh');
 
 /** Inspects the host for one container. `isInUserNamespace` is set if the image is mounted in one. */
 export async function inspectHostImage(

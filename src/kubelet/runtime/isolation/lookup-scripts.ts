@@ -3,13 +3,16 @@
  * error.
  */
 
-import { quote } from '../../../base/shell.ts';
+import { quote, withVariables } from '../../../base/shell.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { ContainerSpec } from './container-spec.ts';
 import { explainMissingId, idMax, type IdRange } from './id-maps.ts';
 
 /** The cause and the remedy for a user other than root at the level `user-namespaces`. */
 export const oneUserCause =
   'an agent without root has only one user: run the agent as root, or use a cluster of `drydock local create`';
+
+const findUser = embedFile(import.meta, 'find-user.sh');
 
 /**
  * Returns a script that sets uid, gid, groups and home from `user` or `user:group` and the image's
@@ -18,27 +21,14 @@ export const oneUserCause =
 export function findUserScript(spec: ContainerSpec): string {
   const { user, supplementalGroups, hasStrictGroups, mustNotBeRoot } = spec;
   const [name = '', group = ''] = user.split(':', 2).map((part) => part.replace(/^0+(?=\d+$)/, ''));
-  return `user=${quote(name === '' ? '0' : name)} group=${quote(group)} uid= gid=0 home=/ login= groups=
-case $user in *[!0-9]*) ;; *) uid=$user ;; esac
-[ -f "$userFile" ] && while IFS=: read -r name _ id main _ directory _ || [ -n "$name" ]; do
-  if [ "\${uid:+$id}" = "$uid" ] && { [ -n "$uid" ] || [ "$name" = "$user" ]; }; then
-    login=$name uid=$id gid=$main home=\${directory:-/}
-    break
-  fi
-done <"$userFile"
-[ -n "$uid" ] || fail "the image has no user $user"
-case $group in '') ;; *[!0-9]*) gid= ;; *) gid=$group ;; esac
-[ -f "$groupFile" ] && while IFS=: read -r name _ id members || [ -n "$name" ]; do
-  if [ -z "$gid" ] && [ "$name" = "$group" ]; then gid=$id; fi
-  [ -z "$login" ] || case ,$members, in *,"$login",*) groups=$groups,$id ;; esac
-done <"$groupFile"
-[ -n "$gid" ] || fail "the image has no group $group"
-listed=${hasStrictGroups ? '' : '$groups'}${quote(supplementalGroups.map((id) => `,${id}`).join(''))} groups=$gid IFS=,
-for id in $listed; do case ,$groups, in *,"\${id:-$gid}",*) ;; *) groups=$groups,$id ;; esac; done
-unset IFS
-case $uid$gid in *[!0-9]*) fail "the image has an invalid id for user $user" ;; esac
-case $groups in *[!0-9,]*) fail "the image has an invalid group id for user $user" ;; esac
-[ "$uid" -le ${idMax} ] 2>/dev/null || fail "the image has an invalid id for user $user"
+  const variables = {
+    user: name === '' ? '0' : name,
+    group,
+    imageGroups: hasStrictGroups ? '' : 'yes',
+    podGroups: supplementalGroups.map((id) => `,${id}`).join(''),
+    idMax,
+  };
+  return `${withVariables(variables, findUser)}\
 ${mustNotBeRoot ? '[ "$uid" -ne 0 ] || fail container has runAsNonRoot and image will run as root' : ''}
 ${checkIdsScript(spec)}`;
 }

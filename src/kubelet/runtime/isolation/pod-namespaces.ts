@@ -1,11 +1,12 @@
 import { fnv1a64 } from '../../../base/hash.ts';
 import { Semaphore } from '../../../base/semaphore.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists } from '../files.ts';
 import { idsPerPod, RuntimeError } from '../runtime.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
-import { quote, quoteAll } from '../../../base/shell.ts';
+import { quoteAll, withVariables } from '../../../base/shell.ts';
 import { runScript } from './host-access.ts';
 
 /**
@@ -39,27 +40,10 @@ const mountTmpfs = 'mount -i -n -t tmpfs -o private,nosuid,nodev,noexec,size=655
  * Creates a user namespace, with the IPC and network namespaces in which its root has privileges. Arguments: the
  * directory, and the first ID on the host.
  */
-const userNamespaceScript = `
-set -e
-directory=$1 id=$2
-mkdir -p -m 711 ${openParentDirectory}
-${mountTmpfs} "$directory"
-cd "$directory"
-mkdir -m 1777 shm root
-mkdir -m 755 pause
-chown "+$id:+$id" shm pause
-chgrp "+$id" .
-chmod 710 .
-unshare --user --ipc --net sh -c 'echo $$; exec sleep 120' | {
-  read -r pid
-  trap 'kill $pid' EXIT
-  for map in uid_map gid_map; do echo "0 $id ${idsPerPod}" >/proc/$pid/$map; done
-  for type in user ipc net; do
-    : >$type
-    mount -n --bind /proc/$pid/ns/$type $type
-  done
-}
-`;
+const userNamespaceScript = withVariables(
+  { openParentDirectory, mountTmpfs, idsPerPod },
+  embedFile(import.meta, 'user-namespace.sh'),
+);
 
 /** Arguments: pairs of a sysctl file and its value. */
 const sysctlScript = `while [ $# -gt 0 ]; do
@@ -71,25 +55,7 @@ done`;
  * Arguments: the directory, the network namespace (may be empty), and those of `sysctlScript`. It takes a lock, because
  * the containers of a pod may start concurrently. The file `user` or `created` shows that the IPC namespace exists.
  */
-const setUpFunction = `setUpPod() {
-  pod=$1 parent=\${1%/*} network=$2 users=
-  shift 2
-  ! [ -e "$pod/ready" ] || return 0
-  umask 077
-  [ -d "$parent" ] || output=$(mkdir -p "$parent" 2>&1) || fail "cannot create $parent:" $output
-  { command exec 9<"$parent"; } 2>/dev/null || fail cannot open "$parent"
-  attempt flock 9
-  if [ -e "$pod/user" ]; then
-    users=--user=$pod/user
-  elif ! [ -e "$pod/created" ]; then
-    [ -e "$pod/ipc" ] || { attempt ${mountTmpfs} "$pod"; : >"$pod/ipc"; }
-    attempt unshare --ipc="$pod/ipc" mkdir -p -m 1777 "$pod/shm" "$pod/root"
-    : >"$pod/created"
-  fi
-  exec 9<&-
-  [ $# = 0 ] || attempt nsenter $users --ipc="$pod/ipc" \${network:+--net="$network"} sh -c ${quote(sysctlScript)} sh "$@"
-  : >"$pod/ready"
-}`;
+const setUpFunction = withVariables({ mountTmpfs, sysctlScript }, embedFile(import.meta, 'set-up-pod.sh'));
 
 const removeScript = 'while umount -n -l "$1" 2>/dev/null; do :; done; rmdir "$1"';
 

@@ -7,6 +7,8 @@
  */
 
 import { cleanPath } from '../../../base/paths.ts';
+import { withVariables } from '../../../base/shell.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { hasBidirectionalVolume, type ContainerSpec } from '../isolation/container-spec.ts';
 import type { IdMaps } from '../isolation/id-maps.ts';
@@ -110,15 +112,8 @@ export function asOwner({ mounts, linux, process: main, ...rest }: ReturnType<ty
  * IDs are one range from 0. For an ID beyond it, root takes the place of the last one.
  */
 export function exchangeIdsScript({ users, groups }: IdMaps): string {
-  return `range() { [ $3 -le 0 ] || ranges=$ranges\${ranges:+,}'{"containerID":'$1',"hostID":'$2',"size":'$3'}'; }
-exchange() {
-  ranges= other=$(($2 < $3 ? $2 : $3))
-  range $2 0 1
-  [ $2 -eq 0 ] || range 0 $other 1
-  range 1 1 $((other - 1))
-  range $((other + 1)) $((other + 1)) $(($3 - other))
-  attempt sed -i "s/\\"$1Mappings\\":\\[]/\\"$1Mappings\\":[$ranges]/" config.json
-}
-exchange uid $uid ${users[0]!.last}
-exchange gid $gid ${groups[0]!.last}`;
+  return withVariables(
+    { lastUser: users[0]!.last, lastGroup: groups[0]!.last },
+    embedFile(import.meta, 'exchange-ids.sh'),
+  );
 }

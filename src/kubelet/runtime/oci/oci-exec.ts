@@ -1,4 +1,5 @@
 import { must } from '../../../base/assert.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, ExitStatus, Signal } from '../../../platform/processes.ts';
@@ -27,17 +28,7 @@ export interface OciExecTarget {
  * Signals the process group of the command, which the runtime puts in a new session. It waits for the PID file,
  * because the command may still be starting. Arguments: the prefix of the files, and the signal.
  */
-const signalScript = `for wait in 0 0.05 0.2 0.5 1 2 5; do
-  sleep $wait
-  [ -e "$1.json" ] || exit 0
-  [ -s "$1.pid" ] || continue
-  read -r pid <"$1.pid"
-  group=0
-  while read -r name value _; do [ "$name" != NSpgid: ] || group=$value; done <"/proc/$pid/status"
-  [ "$group" -gt 1 ] && kill -s "$2" -- "-$group" || kill -s "$2" "$pid"
-  exit
-done
-exit 1`;
+const signalScript = embedFile(import.meta, 'signal-exec.sh');
 
 /** Starts a process in a container, with the user and the privileges that its bundle specifies. */
 export async function execInContainer(

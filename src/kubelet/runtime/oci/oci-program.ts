@@ -1,6 +1,8 @@
 /** Finds the OCI runtimes of a host, and builds their command lines. */
 
 import { fnv1a64 } from '../../../base/hash.ts';
+import { withVariables } from '../../../base/shell.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { cgroupRoot } from '../isolation/cgroups.ts';
 import { runScript } from '../isolation/host-access.ts';
@@ -37,15 +39,7 @@ export function countEscapes({ name, version }: OciProgram): number {
   return findEscapes(name, version).length;
 }
 
-const findScript = `for path in "$(command -v runc)" "$1" "$(command -v crun)"; do
-  [ -x "$path" ] || continue
-  case $("$path" run --help 2>&1) in *--keep*) keep=true ;; *) keep=false ;; esac
-  "$path" --version | { read -r _ _ version _; printf '%s\\t%s\\t%s\\n' "$path" "$version" $keep; }
-done
-IFS=:
-for directory in $PATH; do
-  for path in "$directory"/*${addOnSuffix}; do [ ! -x "$path" ] || printf '%s\\n' "$path"; done
-done`;
+const findScript = withVariables({ addOnSuffix }, embedFile(import.meta, 'find-programs.sh'));
 
 /**
  * Lists the candidates, the best first. Of the host's runc and `bundledPath`, the one with fewer known escapes is first,
@@ -99,14 +93,7 @@ export function runtimeCommand(container: OciContainer, ...args: readonly string
  * Runs a detaching runtime as a child subreaper, so that it inherits the started process, and exits with that
  * process's status. Arguments: the system call number of prctl, the PID file, and the command.
  */
-const reaperProgram = `my ($prctl, $file) = splice @ARGV, 0, 2;
-$0 = "drydock-reaper";
-syscall($prctl, 36, 1, 0, 0, 0) == 0 or die "cannot become a subreaper: $!\\n";
-system { $ARGV[0] } @ARGV;
-$? == 0 and open my $input, "<", $file or exit 125;
-my $pid = <$input>;
-while ((my $ended = wait) > 0) { exit($? & 127 ? 128 + ($? & 127) : $? >> 8) if $ended == $pid }
-exit 125`;
+const reaperProgram = embedFile(import.meta, 'reaper.pl');
 
 /**
  * Returns the words before the runtime's command, and its flags, with which the command lasts as long as the

@@ -1,5 +1,7 @@
 /** The container that is PID 1 for a pod with `shareProcessNamespace`. It only reaps orphaned processes. */
 
+import { withVariables } from '../../../base/shell.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Processes } from '../../../platform/processes.ts';
 import { restricted } from '../isolation/container-mounts.ts';
 import type { ContainerSpec } from '../isolation/container-spec.ts';
@@ -29,36 +31,10 @@ export const pauseRecordName = 'record.json';
  *
  * The output goes to a pipe, because the pod can reopen it through /proc, and could fill the host's /run with a file.
  */
-const script = `set -e
-umask 022
-mkdir -p -m 700 "$1"
-cd "$1"
-config=$2 record=$3
-shift 3
-exec 9>lock
-flock 9
-case $("$@" state ${containerId} 2>&1) in *'"running"'*) exec cat pid ;; esac
-"$@" delete --force ${containerId} >/dev/null 2>&1 || :
-mkdir -p root
-printf %s "$config" >config.json
-printf %s "$record" >record.draft
-mv record.draft ${pauseRecordName}
-: >log
-[ -p output ] || mkfifo -m 600 output
-exec 7<>output 8<output
-rm output
-"$@" --log log run --detach --pid-file pid ${containerId} >&7 2>&7 7>&- 8<&- 9>&- || { cat log >&2; exit 1; }
-exec 7>&-
-pid=$(cat pid) checks=0
-while [ $((checks += 1)) -le ${startChecksMax} ]; do
-  read -r status 2>/dev/null <"/proc/$pid/stat" || status=
-  case $status in
-    *'(sleep) S '*) break ;;
-    '' | *') Z '*) printf 'the pause container exited: %s' "$(cat <&8)" >&2; exit 1 ;;
-  esac
-  sleep 0.01
-done
-echo "$pid"`;
+const script = withVariables(
+  { containerId, pauseRecordName, startChecksMax },
+  embedFile(import.meta, 'pause-container.sh'),
+);
 
 /** Returns the path of the pod's PID namespace. */
 export async function ensurePauseContainer(

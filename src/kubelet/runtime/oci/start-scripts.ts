@@ -5,6 +5,7 @@
  */
 
 import type { ContainerUser } from '../../../api/types/pod.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import {
   copyTreeFunction,
@@ -18,7 +19,7 @@ import { hasBidirectionalVolume } from '../isolation/container-spec.ts';
 import type { ContainerSpec } from '../isolation/container-spec.ts';
 import { readKernelFile } from '../isolation/host-access.ts';
 import { findUserScript } from '../isolation/lookup-scripts.ts';
-import { quote, quoteAll } from '../../../base/shell.ts';
+import { quote, quoteAll, withVariables } from '../../../base/shell.ts';
 import { containerId, isAddOnRuntime, runtimeCommand } from './oci-program.ts';
 import type { OciContainer } from './oci-program.ts';
 
@@ -134,19 +135,4 @@ export function startedHook({ cgroup }: ContainerSpec, container: OciContainer):
  * Both set `file` to the host's path of a file in the image, following symbolic links as if `$root` were the root.
  * Nothing can change the links meanwhile, because no process of the container exists yet.
  */
-const findFunctions = `findInImage() {
-  file= rest=$1/ links=0
-  while [ -n "$rest" ]; do
-    name=\${rest%%/*} rest=\${rest#*/}
-    case $name in '' | .) continue ;; ..) file=\${file%/*}; continue ;; esac
-    if ! [ -L "$root$file/$name" ]; then file=$file/$name; continue; fi
-    [ $((links += 1)) -le ${linksMax} ] || fail "$1 of the image has too many levels of symbolic links"
-    rest=$(readlink "$root$file/$name")/$rest
-    case $rest in /*) file= ;; esac
-  done
-  file=$root$file
-}
-findUserFile() {
-  findInImage "$1"
-  [ -f "$file" ] || ! [ -e "$file" ] || fail "$1 of the image is not a regular file"
-}`;
+const findFunctions = withVariables({ linksMax }, embedFile(import.meta, 'find-in-image.sh'));

@@ -1,6 +1,7 @@
 import { Worker } from 'node:worker_threads';
 
 import { must } from '../../../base/assert.ts';
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Bcrypt } from '../../credentials.ts';
 
 /**
@@ -15,17 +16,8 @@ export function createBcrypt(): Bcrypt {
   };
 }
 
-// The worker's code is inline so that it works both from source and from the bundled build.
-const code = `
-  const { parentPort, workerData } = require('node:worker_threads');
-  const bcrypt = import(workerData);
-  parentPort.on('message', ({ id, password, salt }) => {
-    bcrypt.then(({ hashSync }) => hashSync(password, salt)).then(
-      (hash) => parentPort.postMessage({ id, hash }),
-      (error) => parentPort.postMessage({ id, error: String(error.message) }),
-    );
-  });
-`;
+// The worker's code is embedded so that it works both from source and from the bundled build.
+const code = embedFile(import.meta, 'bcrypt-thread.cjs');
 
 type HashResult = { readonly id: number } & ({ readonly hash: string } | { readonly error: string });
 

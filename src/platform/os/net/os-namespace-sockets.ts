@@ -7,6 +7,7 @@ import { spawn } from 'node:child_process';
 import type { Socket } from 'node:dgram';
 import type { Server } from 'node:net';
 
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { NamespaceSockets } from '../../namespace-sockets.ts';
 import type { Address } from '../../network.ts';
 import { inlineNodeCommand } from '../process/signals.ts';
@@ -16,16 +17,7 @@ import { listenForStreams } from './os-streams.ts';
 
 const childMillisMax = 30_000;
 
-const childProgram = `
-const [protocol, host, port] = process.argv.slice(1);
-const socket = protocol === 'tcp'
-  ? require('node:net').createServer().listen(Number(port), host)
-  : require('node:dgram').createSocket(host.includes(':') ? 'udp6' : 'udp4').bind(Number(port), host);
-socket.on('listening', () => process.send('bound', socket, () => process.exit(0)));
-socket.on('error', (error) => {
-  console.error(error.message);
-  process.exit(1);
-});`;
+const childProgram = embedFile(import.meta, 'bind-socket-child.cjs');
 
 /** `searchPath` is the PATH on which `nsenter` is found. */
 export function osNamespaceSockets(namespacePath: string, searchPath: string): NamespaceSockets {

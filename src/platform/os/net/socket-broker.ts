@@ -13,6 +13,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket as UdpSocket } from 'node:dgram';
 import type { Server, Socket } from 'node:net';
 
+import { embedFile } from '../../../embed/embed-file.ts';
 import type { Datagrams } from '../../datagrams.ts';
 import type { Address } from '../../network.ts';
 import type { Streams } from '../../streams.ts';
@@ -26,35 +27,7 @@ import { forwardEvents, SocketStream } from './socket-stream.ts';
 const connectMillisDefault = 5000;
 
 /** A paused socket reads nothing, so the child does not take the greeting of a server that speaks first. */
-const childProgram = `
-process.on('disconnect', () => process.exit(0));
-process.on('message', ({ id, protocol, host, port, timeoutMillis, text, bytesMin }) => {
-  const fail = ({ code, message }) => process.send({ id, error: { code, message } });
-  if (protocol === 'udp') {
-    const socket = require('node:dgram').createSocket('udp4').on('error', fail);
-    return socket.bind(port, host, () => process.send({ id }, socket, () => socket.close()));
-  }
-  if (protocol === 'listen') {
-    const server = require('node:net').createServer((early) => early.resetAndDestroy()).on('error', fail);
-    return server.listen(port, host, () => process.send({ id }, server, () => server.close()));
-  }
-  const socket = require('node:net').connect({ host, port, noDelay: true }).pause();
-  const timeout = { code: 'ETIMEDOUT', message: 'no response within ' + timeoutMillis + ' ms' };
-  const timer = setTimeout(() => socket.destroy(timeout), timeoutMillis);
-  const failToConnect = (error) => (clearTimeout(timer), fail(error));
-  socket.on('error', failToConnect).on('connect', () => {
-    if (protocol === 'tcp') return clearTimeout(timer), process.send({ id }, socket);
-    const response = { head: '' };
-    socket.off('error', failToConnect).on('error', ({ message }) => (response.error = message));
-    socket.on('close', () => (clearTimeout(timer), process.send({ id, response })));
-    if (bytesMin === 0) return socket.destroy();
-    socket.on('data', (bytes) => {
-      response.head += bytes.toString('latin1', 0, bytesMin - response.head.length);
-      if (response.head.length === bytesMin) socket.destroy();
-    });
-    socket.resume().write(text);
-  });
-});`;
+const childProgram = embedFile(import.meta, 'socket-broker-child.cjs');
 
 export interface Exchange {
   /** What to send once the connection is open. */

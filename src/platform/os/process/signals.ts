@@ -11,21 +11,26 @@ const noDebuggerFlag = '--disable-sigusr1';
 /** Starts Node so that SIGUSR1 has no effect, even before the script can call `ignoreSignals`. */
 export const nodeCommand: readonly [string, string] = [process.execPath, noDebuggerFlag];
 
-/** Call this first in every process. `inlineNodeCommand` sends its text to a child, so it must refer to nothing outside itself. */
-export function ignoreSignals(): void {
-  const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+const nodeFlags = (): string => [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+
+function ignoredSignals(): string[] {
   const signals = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGVTALRM', 'SIGIO', 'SIGPWR', 'SIGXCPU'];
   // V8's profiler takes its samples with SIGPROF.
-  if (!/--(inspect|prof|cpu-prof)/.test(flags)) signals.push('SIGPROF');
-  for (const signal of signals) process.on(signal, () => {});
+  return /--(inspect|prof|cpu-prof)/.test(nodeFlags()) ? signals : [...signals, 'SIGPROF'];
+}
+
+/** Call this first in every process. */
+export function ignoreSignals(): void {
+  for (const signal of ignoredSignals()) process.on(signal, () => {});
   // Without the flag, a signal may have opened the debugger while Node was starting.
-  if (process.features.inspector && !/--(inspect|disable-sigusr1)/.test(flags))
+  if (process.features.inspector && !/--(inspect|disable-sigusr1)/.test(nodeFlags()))
     setImmediate(() => process.getBuiltinModule('node:inspector').close()).unref();
 }
 
 /** Returns the command that runs the CommonJS text `program` and ignores these signals. */
 export function inlineNodeCommand(program: string): readonly [string, ...string[]] {
-  return [...nodeCommand, '-e', `(${ignoreSignals.toString()})();\n${program}`];
+  const handlers = `for (const signal of ${JSON.stringify(ignoredSignals())}) process.on(signal, () => {});`;
+  return [...nodeCommand, '-e', `${handlers}\n${program}`];
 }
 
 /** Returns the environment for a long-running program of the user, which may be written for Node. */
