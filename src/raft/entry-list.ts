@@ -1,3 +1,4 @@
+import { assert } from '../base/assert.ts';
 import { defineLimit } from '../base/limits.ts';
 import type { Entry, Index, Term } from './types.ts';
 
@@ -28,18 +29,26 @@ export class EntryList {
   #recent: Entry[] = [];
   /** The index of `#recent[0]`. */
   #recentFirst: number;
+  /** The lowest index that has not been released. */
+  #first: number;
 
   /** Creates an empty list whose first entry will have the index `first`. */
   constructor(first: number) {
     this.#recentFirst = first;
+    this.#first = first;
   }
 
   get lastIndex(): Index {
     return (this.#recentFirst + this.#recent.length - 1) as Index;
   }
 
-  /** Returns an entry that is in the list. */
   at(index: number): Entry {
+    assert(index >= this.#first, 'the entry has been released');
+    assert(index <= this.lastIndex, 'the entry is beyond the list');
+    return this.#read(index);
+  }
+
+  #read(index: number): Entry {
     if (index >= this.#recentFirst) return this.#recent[index - this.#recentFirst]!;
     const run = this.#runs[this.#runPosition(index)]!;
     const at = index - run.first;
@@ -57,7 +66,7 @@ export class EntryList {
     if (index < this.#recentFirst) {
       const position = this.#runPosition(index);
       const { first } = this.#runs[position]!;
-      this.#recent = Array.from({ length: index - first }, (_, i) => this.at(first + i));
+      this.#recent = Array.from({ length: index - first }, (_, i) => this.#read(first + i));
       this.#recentFirst = first;
       this.#runs.length = position;
     } else this.#recent.length = index - this.#recentFirst;
@@ -65,6 +74,7 @@ export class EntryList {
 
   /** Releases the entries before `index`, which must not be read again. */
   dropBefore(index: number): void {
+    this.#first = index;
     if (index < this.#recentFirst) {
       this.#runs = this.#runs.slice(this.#runPosition(index));
       return;

@@ -39,3 +39,13 @@ it('does not retain the buffer in which an old entry arrived', () => {
   expect(list.at(1).data.buffer === received.buffer).toBe(false);
   expect(list.at(1000).data.buffer === received.buffer).toBe(true);
 });
+
+it('rejects a read outside the list, also of a released entry that a packed run still has', () => {
+  const list = new EntryList(1);
+  for (let index = 1; index <= 300; index++)
+    list.push({ index, term: 1, type: 'normal', data: new Uint8Array(1) });
+  list.dropBefore(5);
+  expect([list.at(5).index, list.at(300).index]).toEqual([5, 300]);
+  expect(() => list.at(4)).toThrow('has been released');
+  expect(() => list.at(301)).toThrow('beyond the list');
+});
