@@ -104,12 +104,12 @@ export function testFamily(samples: readonly Sample[]): readonly Test[] {
   const corrected = holm(ps);
   // Holm's method rejects exactly the hypotheses with a p-value below this level.
   const level = significanceLevel / Math.max(1, corrected.filter((p) => p >= significanceLevel).length);
-  let next = 0;
-  return samples.map(({ policy, metric, differences, isTestable, isWorse, isGross }) => {
-    const [p, correctedP] = isTestable ? [ps[next]!, corrected[next++]!] : [null, null];
+  const tested = new Map(testable.map((sample, i) => [sample, { p: ps[i]!, correctedP: corrected[i]! }]));
+  return samples.map((sample) => {
+    const { policy, metric, differences, isTestable } = sample;
+    const { p = null, correctedP = null } = tested.get(sample) ?? {};
     const significant = (correctedP ?? 1) < significanceLevel;
-    const isPossible = isGross || (p ?? 1) < possibleLevel;
-    const loss = isWorse ? (significant ? 'significant' : isPossible ? 'possible' : undefined) : undefined;
+    const loss = lossOf(sample, p, significant);
     const estimate = isTestable
       ? () => testDifferences(differences, samples.length, level)
       : () => ({ mean: differences[0]!, from: null, to: null, samples: 1, p });
@@ -119,4 +119,10 @@ export function testFamily(samples: readonly Sample[]): readonly Test[] {
       complete: () => ({ policy, metric: metric.name, ...estimate(), correctedP, significant, loss }),
     };
   });
+}
+
+function lossOf({ isWorse, isGross }: Sample, p: number | null, isSignificant: boolean): Test['loss'] {
+  if (!isWorse) return undefined;
+  if (isSignificant) return 'significant';
+  return isGross || (p ?? 1) < possibleLevel ? 'possible' : undefined;
 }
