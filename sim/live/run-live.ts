@@ -138,6 +138,8 @@ class LiveRun {
   readonly #ended: Promise<void>;
   #endEarly: () => void = () => {};
   #cluster: LiveCluster | undefined;
+  /** The same cluster, if it has servers and agents. */
+  #hosts: TestHostCluster | undefined;
   #timeline: Timeline<TargetHost> | undefined;
   readonly #gaps: Gap[] = [];
   #services: LiveServices | undefined;
@@ -201,6 +203,7 @@ class LiveRun {
     const close = (): Promise<void> =>
       (closing ??= cluster.close().finally(() => process.off('exit', killAll)));
     if (cluster instanceof TestHostCluster) {
+      this.#hosts = cluster;
       this.#record = new RunRecord(this.#scenario, cluster, this.#live.bus.state);
       this.#live.bus.add([this.#record]);
     }
@@ -223,7 +226,7 @@ class LiveRun {
     try {
       await this.#stopObserving();
       this.#progress('checking');
-      const hosts = cluster instanceof TestHostCluster ? cluster : undefined;
+      const hosts = this.#hosts;
       this.#gaps.push(
         ...findCrashGaps(this.#scenario, {
           members: cluster.members,
@@ -354,7 +357,7 @@ class LiveRun {
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
     const { service } = scenario.workload;
-    const hosts = cluster instanceof TestHostCluster ? cluster : undefined;
+    const hosts = this.#hosts;
     const { promise: failed, reject: fail } = Promise.withResolvers<never>();
     const live = hosts && this.#accessOf(hosts);
     if (live !== undefined) {
@@ -392,7 +395,7 @@ class LiveRun {
     const done = (action: string, targets: readonly TargetHost[], index?: number): void => {
       this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
       this.#record?.recorder.step(action, targets, index);
-      this.#noteHosts(cluster);
+      if (this.#hosts !== undefined) this.#noteHosts(this.#hosts);
       this.#progress([action, ...targets.map(({ name }) => name)].join(' '));
     };
     const procedures = {
@@ -503,8 +506,7 @@ class LiveRun {
   }
 
   /** Passes on what no status reports yet: the nodes that have lost their containers, and those that are paused. */
-  #noteHosts(cluster: LiveCluster): void {
-    if (!(cluster instanceof TestHostCluster)) return;
+  #noteHosts(cluster: TestHostCluster): void {
     const { bus, containers } = this.#live;
     const off = cluster.agents.filter(({ hasPower }) => !hasPower).map(({ name }) => name);
     if (off.length > 0) containers.end(({ node }) => off.includes(node));
@@ -650,7 +652,7 @@ class LiveRun {
     for (;;) {
       await this.#platform.clock.sleep(statusIntervalMillis);
       if (this.#over) return await new Promise<never>(() => {});
-      this.#noteHosts(cluster);
+      if (this.#hosts !== undefined) this.#noteHosts(this.#hosts);
       this.#live.bus.emit({ type: 'tick' });
       await this.#pollStatus(cluster);
     }
