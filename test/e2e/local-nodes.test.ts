@@ -162,7 +162,7 @@ kubectl get pods -o 'jsonpath={..restartCount}'; drydock local list dev | grep -
     }
     const kept = await run(`${file(mounts)}; drydock local stop dev --node agent-1 --force >&2
 drydock local start dev --node agent-1 >&2; eventually on one 'cat /own/*/file'
-drydock local delete dev >&2; ! ls $data; ls src`);
+drydock local delete dev >&2; test ! -e $data; ls src`);
     expect(kept).toBe(`${'one\n'.repeat(6)}of-root\nsub\nwatched\n`);
   });
 

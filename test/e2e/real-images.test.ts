@@ -138,7 +138,7 @@ drydock sim s.yaml --real 2>&1 || echo "code $?"; leftovers; ls .local/share/dry
       const run = await bootMachine();
       const output = await run(`${buildApp}
 ${writeScenario({ timeline: [{ at: '0s', pause: { host: 'agent-1', for: '1h' } }], duration: '1h' })}
-set -m; drydock sim s.yaml --real >log 2>&1 & eventually grep -q pause log; ! isClean
+set -m; drydock sim s.yaml --real >log 2>&1 & eventually grep -q pause log; if isClean; then exit 1; fi
 kill -${signal} -$!; wait $! || echo "code $?"; eventually isClean || leftovers`);
       expect(output).toBe(`code ${signal === 'INT' ? 130 : 137}\n`);
     });

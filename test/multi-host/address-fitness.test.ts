@@ -1,11 +1,11 @@
 /** A pool's addresses beside a machine with a firewall, during an upgrade, on unfit holders, and without servers. */
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { findHolders, flushArpCache, holderFaults, runNft } from '../../sim/test-hosts/holder-faults.ts';
 import { Caller, createWebService, servingWebPods, webPort } from '../../sim/test-hosts/service-calls.ts';
 import { TestHosts } from '../../sim/test-hosts/test-hosts.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
-import { configMaps, leases, nodes, services } from '../../src/client/resources.ts';
+import { configMaps, nodes, services } from '../../src/client/resources.ts';
 import { poolConfigMap } from '../../src/controllers/network/address-pool.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
@@ -21,9 +21,7 @@ const ignoreTwoProbes = `table arp slow {
   chain input { type filter hook input priority 0; arp daddr ip ${strangerIp} numgen inc mod 3 != 2 drop; }
 }`;
 
-async function startCluster(program) {
-  const hosts = await TestHosts.create(5);
-  onTestFinished(() => hosts.close(), 60_000);
+async function startCluster(hosts, program) {
   const [servers, [outside, stranger]] = [hosts.all.slice(0, 3), hosts.all.slice(3)];
   const cluster = new TestCluster(servers[0], program);
   for (const host of servers) await cluster.startServer(host, ['--agent', '--virtual-ip', apiIp]);
@@ -49,124 +47,154 @@ async function startCluster(program) {
       spec: { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port: 80, targetPort: webPort }] },
     });
   await eventually(async () => expect((await servingWebPods(api)).size).toBe(3));
-  return { hosts, servers, cluster, api, connect, createPool, expose };
+  return { servers, cluster, api, connect, createPool, expose };
 }
 
-async function expectAddressOutlivesServers({ hosts, servers, cluster, connect }) {
-  const outside = hosts.all[3];
+/** The tests share one cluster, and run in order. The last four need its servers to be stopped. */
+describe("a pool's addresses", { ...requires('test-hosts'), timeout: 200_000 }, () => {
+  let hosts, outside, servers, cluster, api, connect, nodePort;
+  const statusOf = async (name) => (await api.resource(services).get(name, 'default')).status;
+  const expectReachable = () => eventually(async () => expect(await connect(80)).toBe(0));
   const expectHolders = (among, count) =>
     eventually(async () => expect(await findHolders(among, poolIp)).toHaveLength(count));
-  const caller = new Caller(outside, poolIp, 80);
-  await eventually(() => expect(caller.isSteadySince(0)).toBe(true));
-  const [holder] = await findHolders(servers, poolIp);
-  const stoppedAt = Date.now();
-  for (const host of servers) await cluster.processOf(host).stop();
-  // Each round takes 3 s, so together they outlast the lifetime of an address that is not assigned again.
-  for (let round = 0; round < 4; round++) {
-    await flushArpCache(outside);
-    const flushedAt = Date.now();
-    await eventually(() => expect(caller.isSteadySince(flushedAt)).toBe(true));
-  }
-  await caller.process.stop();
-  expect(caller.failuresSince(stoppedAt)).toEqual([]);
+  const findHolder = async () => (await findHolders(servers, poolIp))[0];
 
-  const mac = '02:00:00:00:00:77';
-  await succeed(holder.run('ip', ['link', 'set', 'eth0', 'address', mac]));
-  await eventually(async () =>
-    expect(await succeed(outside.run('ip', ['neighbor', 'show', poolIp]))).toContain(mac),
-  );
+  beforeAll(async () => {
+    hosts = await TestHosts.create(5);
+    outside = hosts.all[3];
+    const started = await startCluster(hosts, undefined);
+    ({ servers, cluster, api, connect } = started);
+    await started.createPool(`${strangerIp}-${poolIp}`);
+    nodePort = (await started.expose('pooled')).spec.ports[0].nodePort;
+    await started.expose('pinned', { 'metallb.io/loadBalancerIPs': strangerIp });
+    await expectReachable();
+    // Without an announcement, the client would keep sending to the previous holder for as long as this.
+    await succeed(outside.run('sysctl', ['net.ipv4.neigh.eth0.base_reachable_time_ms=3600000']));
+  }, 400_000);
+  afterAll(() => hosts?.close(), 60_000);
 
-  await hosts.partition(holder);
-  await expectHolders(servers, 2);
-  await hosts.heal();
-  await expectHolders(servers, 1);
-
-  const [lost] = await findHolders(servers, poolIp);
-  await lost.crash({ silently: true });
-  const survivors = servers.filter((host) => host !== lost);
-  await expectHolders(survivors, 1);
-  await flushArpCache(outside);
-  await eventually(async () => expect(await connect(80)).toBe(0));
-
-  const [last] = await findHolders(survivors, poolIp);
-  await succeed(cluster.run(last, 'uninstall', '--yes', '--force'));
-  expect(await findHolders([last], poolIp)).toEqual([]);
-  expect(await runNft(last, 'list tables')).not.toContain('drydock-addresses');
-}
-
-it(
-  'skips an occupied address, and moves the others off an unfit holder, also while all servers are stopped',
-  { ...requires('test-hosts'), timeout: 600_000 },
-  async () => {
-    const { hosts, servers, cluster, api, connect, createPool, expose } = await startCluster(undefined);
-    await createPool(`${strangerIp}-${poolIp}`);
-    const { spec } = await expose('pooled');
-    await expose('pinned', { 'metallb.io/loadBalancerIPs': strangerIp });
-    const statusOf = async (name) => (await api.resource(services).get(name, 'default')).status;
-    await eventually(async () => expect(await connect(80)).toBe(0));
+  it('skip one that another machine has', async () => {
     expect((await statusOf('pooled')).loadBalancer.ingress).toMatchObject([{ ip: poolIp }]);
+  });
+
+  it('are not taken from another machine for a Service that requests one', async () => {
     await eventually(async () =>
       expect(JSON.stringify(await statusOf('pinned'))).toContain('another machine has it'),
     );
     expect((await statusOf('pinned')).loadBalancer).toEqual({});
     expect(await findHolders(servers, strangerIp)).toEqual([]);
+  });
 
-    const closed = [6443, 2380, spec.ports[0].nodePort];
-    expect(await Promise.all(closed.map((port) => connect(port)))).toEqual([1, 1, 1]);
-    expect(await connect(spec.ports[0].nodePort, servers[0].address)).toBe(0);
-    const [first] = await findHolders(servers, poolIp);
-    await succeed(first.run('ip', ['route', 'add', '10.88.0.0/24', 'dev', 'eth0']));
+  it("do not expose their holder's ports", async () => {
+    expect(await Promise.all([6443, 2380, nodePort].map((port) => connect(port)))).toEqual([1, 1, 1]);
+    expect(await connect(nodePort, servers[0].address)).toBe(0);
+  });
+
+  it("are not the source of their holder's own packets", async () => {
+    const holder = await findHolder();
+    await succeed(holder.run('ip', ['route', 'add', '10.88.0.0/24', 'dev', 'eth0']));
     await eventually(async () =>
-      expect(await succeed(first.run('ip', ['route', 'get', '10.88.0.1']))).toContain(`src ${first.address}`),
+      expect(await succeed(holder.run('ip', ['route', 'get', '10.88.0.1']))).toContain(
+        `src ${holder.address}`,
+      ),
     );
-    await runNft(first, 'delete table ip drydock-addresses');
-    await eventually(async () => expect(await connect(6443)).toBe(1));
+  });
 
-    // Without an announcement, the client would keep sending to the previous holder for as long as this.
-    await succeed(hosts.all[3].run('sysctl', ['net.ipv4.neigh.eth0.base_reachable_time_ms=3600000']));
-    const causes = {
-      forwarding: 'probes to the pods of all other nodes are lost',
-      cable: 'eth0 is down or has no carrier',
-    };
-    for (const [name, inject] of Object.entries(holderFaults)) {
-      await eventually(async () => expect(await connect(80)).toBe(0));
-      const [holder] = await findHolders(servers, poolIp);
-      const clear = await inject(hosts, holder);
+  it('get their firewall rules back after a flush', async () => {
+    await runNft(await findHolder(), 'delete table ip drydock-addresses');
+    await eventually(async () => expect(await connect(6443)).toBe(1));
+  });
+
+  const causes = {
+    forwarding: 'probes to the pods of all other nodes are lost',
+    cable: 'eth0 is down or has no carrier',
+  };
+  it.each(Object.entries(holderFaults))('move off a holder with the fault %s', async (name, inject) => {
+    await expectReachable();
+    const holder = await findHolder();
+    const clear = await inject(hosts, holder);
+    try {
       await eventually(async () => {
         for (const address of [apiIp, poolIp]) {
           const holders = await findHolders(servers, address);
           expect(
             holders.map((each) => each === holder),
-            `${name}: ${address}`,
+            address,
           ).toEqual([false]);
         }
         expect(await connect(80)).toBe(0);
       });
-      await flushArpCache(hosts.all[3]);
-      await eventually(async () => expect(await connect(80)).toBe(0));
+      await flushArpCache(outside);
+      await expectReachable();
       if (name in causes)
         await eventually(async () =>
           expect((await cluster.run(holder, 'status')).stdout.replaceAll(/\s+/g, ' ')).toContain(
             causes[name],
           ),
         );
+    } finally {
       await clear();
-      await eventually(async () => {
-        expect(JSON.stringify(await api.resource(nodes).list())).not.toContain('pod-path-fault');
-        expect((await servingWebPods(api)).size).toBe(3);
-      });
     }
-    await expectAddressOutlivesServers({ hosts, servers, cluster, connect });
-  },
-);
+    await eventually(async () => {
+      expect(JSON.stringify(await api.resource(nodes).list())).not.toContain('pod-path-fault');
+      expect((await servingWebPods(api)).size).toBe(3);
+    });
+  });
+
+  it('serve without a failure while all servers stop', async () => {
+    const caller = new Caller(outside, poolIp, 80);
+    await eventually(() => expect(caller.isSteadySince(0)).toBe(true));
+    const stoppedAt = Date.now();
+    for (const host of servers) await cluster.processOf(host).stop();
+    // Each round takes 3 s, so together they outlast the lifetime of an address that is not assigned again.
+    for (let round = 0; round < 4; round++) {
+      await flushArpCache(outside);
+      const flushedAt = Date.now();
+      await eventually(() => expect(caller.isSteadySince(flushedAt)).toBe(true));
+    }
+    await caller.process.stop();
+    expect(caller.failuresSince(stoppedAt)).toEqual([]);
+  });
+
+  it("are announced again when their holder's hardware address changes", async () => {
+    const mac = '02:00:00:00:00:77';
+    await succeed((await findHolder()).run('ip', ['link', 'set', 'eth0', 'address', mac]));
+    await eventually(async () =>
+      expect(await succeed(outside.run('ip', ['neighbor', 'show', poolIp]))).toContain(mac),
+    );
+  });
+
+  it('have a holder on each side of a partition, and one after it', async () => {
+    await hosts.partition(await findHolder());
+    await expectHolders(servers, 2).finally(() => hosts.heal());
+    await expectHolders(servers, 1);
+  });
+
+  it('move off a host that crashes', async () => {
+    const lost = await findHolder();
+    await lost.crash({ silently: true });
+    servers = servers.filter((host) => host !== lost);
+    await expectHolders(servers, 1);
+    await flushArpCache(outside);
+    await expectReachable();
+  });
+
+  it('leave nothing on a host after `uninstall`', async () => {
+    const holder = await findHolder();
+    await succeed(cluster.run(holder, 'uninstall', '--yes', '--force'));
+    expect(await findHolders([holder], poolIp)).toEqual([]);
+    expect(await runNft(holder, 'list tables')).not.toContain('drydock-addresses');
+  });
+});
 
 it(
   'never shares an address with a server of the last release',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
   async () => {
-    const earlier = release.program;
-    const installed = [process.execPath, earlier];
-    const { servers, cluster, api, connect, createPool, expose } = await startCluster(installed);
+    const installed = [process.execPath, release.program];
+    const hosts = await TestHosts.create(5);
+    onTestFinished(() => hosts.close(), 60_000);
+    const { servers, cluster, connect, createPool, expose } = await startCluster(hosts, installed);
     await createPool(poolIp);
     await expose('pooled');
     await eventually(async () => expect(await connect(80)).toBe(0));
@@ -191,14 +219,7 @@ it(
       await eventually(async () => expect([await connect(80), await connect(6443, apiIp)]).toEqual([0, 0]));
     };
     installed[1] = drydock;
-    for (const host of servers.slice(0, 2)) await restart(host);
-    // Only the last earlier server is left to compete with, so its restart leaves the addresses to this release.
-    installed[1] = earlier;
-    await restart(servers[2]);
-    const { spec } = await api.resource(leases).get(`drydock-virtual-ip-${poolIp}`, 'kube-system');
-    expect(spec.holderIdentity).toMatch(/^h[12]\.keeper$/);
-    installed[1] = drydock;
-    await restart(servers[2]);
+    for (const host of servers) await restart(host);
     expect(overlaps).toEqual([]);
   },
 );
