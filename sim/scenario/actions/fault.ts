@@ -3,7 +3,7 @@
 import type { FaultTarget, TargetHost, TargetPath } from '../../engine/fault-target.ts';
 import type { Host } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
-import { countFaultyPaths, isFaulty } from './link-effects.ts';
+import { allPaths, countFaultyPaths, isFaulty } from './link-effects.ts';
 
 /** The hosts on which faults are to end. A fault that belongs to no host ends only with `all`. */
 export type FaultScope = readonly TargetHost[] | 'all';
@@ -26,7 +26,7 @@ export function endFaults(faults: readonly Fault[], scope: FaultScope): boolean 
 /** Heals whole hosts, so that the order of the released packets does not depend on the order of the faults. */
 export function healLinks(world: FaultTarget, scope: FaultScope): boolean {
   const before = countFaultyPaths(world);
-  if (scope === 'all') world.healAll();
+  if (scope === 'all') for (const path of allPaths(world)) path.clearFaults(world.now);
   else for (const host of scope) for (const other of world.hosts) world.heal(host, other);
   return countFaultyPaths(world) < before;
 }

@@ -23,8 +23,10 @@ export const heal: PortableAction<Roles> = {
   perform(value, context) {
     const { world } = context;
     const scope = value === 'all' ? value : hostsOf(value, context);
+    const endsPerturbations = scope === 'all' && world.interceptor !== undefined;
+    if (endsPerturbations) world.healAll();
     // Extensions and procedures also cut links, which the timeline does not list.
-    const hadLinkFault = healLinks(world, scope) || (scope === 'all' && world.interceptor !== undefined);
+    const hadLinkFault = healLinks(world, scope) || endsPerturbations;
     const ofNetwork = context.faults().filter(({ endedBy }) => endedBy === 'heal');
     const effect = endFaults(ofNetwork, scope) || hadLinkFault || 'no selected link had a fault';
     return { hosts: scope === 'all' ? [] : scope, effect, isHarmless: true };

@@ -57,7 +57,7 @@ export function connectionEffect(paths: readonly TargetPath[]): Effect {
   return paths.some(({ hasConnections }) => hasConnections !== false) || noConnectionText;
 }
 
-function allPaths<H extends TargetHost>(world: FaultTarget<H>): readonly TargetPath[] {
+export function allPaths<H extends TargetHost>(world: FaultTarget<H>): readonly TargetPath[] {
   // A simulation creates each path on its first use, and that order affects the trace.
   if (world.fabric !== undefined) return [...world.fabric.paths()];
   const { hosts } = world;
