@@ -2,13 +2,15 @@
 
 import { roleText } from '../../cluster/roles.ts';
 import type { Step } from '../scenario.ts';
-import type { RecordedStep } from './recording.ts';
 
 /** For each step, groups of earlier steps. It needs at least one step of every group. */
 export type StepNeeds = readonly (readonly (readonly number[])[])[];
 
 /** A step needs the one that defines a name which it uses, and one of the faults that it ends in the recorded run. */
-export function stepNeedsOf(timeline: readonly Step[], recorded: readonly RecordedStep[]): StepNeeds {
+export function stepNeedsOf(
+  timeline: readonly Step[],
+  recorded: readonly { readonly index?: number; readonly endedBy?: readonly string[] }[],
+): StepNeeds {
   const endedBy = new Map(recorded.map((step) => [step.index, step.endedBy]));
   const rolesOf = ({ action, value, as }: Step): readonly string[] => [
     ...action.roles(value).map(roleText),
