@@ -83,7 +83,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/scenario': [...simBelow('sim/scenario'), ...simulated],
   'sim/search': [...simBelow('sim/search'), ...simulated],
   'sim/view': [...simBelow('sim/view'), ...simulated, 'src/page'],
-  'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform')],
+  'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform platform/os')],
   'sim/test-control-plane': [...simBelow('sim/test-control-plane'), ...hostAndBelow],
   'sim/test-hosts': ['sim/engine', ...hostAndBelow],
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
@@ -95,7 +95,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
     ]),
   ),
   ...Object.fromEntries(featureRunners.map((runner) => [runner, [...core, dirname(runner)]])),
-  'sim/dispatch': [...simBelow('sim/test-control-plane'), ...swarm],
+  'sim/dispatch': [...simBelow('sim/test-control-plane'), ...swarm, 'src/host'],
   'sim/envtest': core,
   'bench/plan': core,
   'bench/performance': allButCli,
@@ -276,6 +276,13 @@ describe('the sources', () => {
   it('follow the import rules and the deterministic boundary', () => {
     expect(sources.has('src/raft/raw-node.ts')).toBe(true);
     expect([...sources].flatMap(([file, text]) => findViolations(file, text))).toEqual([]);
+  });
+
+  it("set the limits of V8's heap in one file", () => {
+    const setsLimit = /max(?:Young|Old)GenerationSizeMb:|setFlagsFromString\(['`]--(?!wasm)/;
+    expect([...sources.keys()].filter((file) => setsLimit.test(sources.get(file)!))).toEqual([
+      'src/platform/os/engine-limits.ts',
+    ]);
   });
 
   it('have no import cycles', () => {

@@ -3,7 +3,7 @@
  * passes the first to sim/runner, and the other two to sim/swarm.
  */
 
-import { UserError } from '../../src/base/user-error.ts';
+import { usageError } from '../../src/host/options.ts';
 import { readScenarioPolicy, rebasePolicy } from '../runner/read-policy.ts';
 import { forPartialRun, scenarioThresholds, type ScenarioThresholds } from '../runner/run-outcome.ts';
 import { locateScenario, readScenarioText } from '../runner/scenario-file.ts';
@@ -37,68 +37,45 @@ export interface SwarmFlags extends Overrides {
 
 /** @throws UserError (exit code 2) unless exactly one of `file` and `swarm` is given, or for an invalid `scope` */
 export function selectSource(file: string | undefined, flags: SwarmFlags): AnySource {
-  const { swarm, component, scope = component === undefined ? undefined : 'component' } = flags;
+  const { swarm = false, component, parameter, only } = flags;
   const overrides = parseOverrides(flags);
-  if (flags.parameter !== undefined) {
-    const { parameter, ...others } = flags;
-    if (file === undefined)
-      throw new UserError('--parameter requires a scenario with `parameters`', { exitCode: 2 });
-    return { ...selectSource(file, others), parameter };
+  if (file === undefined && parameter !== undefined)
+    throw usageError('--parameter requires a scenario with `parameters`');
+  if (file === undefined && only !== undefined)
+    throw usageError('--only requires a scenario with a `remedy`');
+  if (component !== undefined && (!swarm || (flags.scope ?? 'component') !== 'component'))
+    throw usageError('--component requires --swarm, and no --scope other than component');
+  if ((file === undefined) !== swarm) {
+    throw usageError(
+      'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
+    );
   }
-  if (flags.only !== undefined) {
-    const { only, ...others } = flags;
-    if (file === undefined)
-      throw new UserError('--only requires a scenario with a `remedy`', { exitCode: 2 });
-    return { ...selectSource(file, others), only };
-  }
-  if (component !== undefined && (scope !== 'component' || swarm !== true))
-    throw new UserError('--component requires --swarm, and no --scope other than component', { exitCode: 2 });
-  if (scope === 'component')
+  if (file === undefined) {
+    const scope = selectScope(flags, overrides);
     return {
-      ...selectPlainSource(file, swarm, scope),
+      type: 'swarm',
+      ...(scope && { scope }),
       ...(component !== undefined && { component }),
       ...overrides,
     };
-  const [flag] = Object.keys(overrides);
-  if (flag === undefined) return selectPlainSource(file, swarm, scope);
-  if (scope === 'store') {
-    throw new UserError(
-      `--${flag} cannot be combined with --scope store, which has no scheduler or controllers`,
-      { exitCode: 2 },
-    );
   }
-  return {
-    ...selectPlainSource(
-      file,
-      swarm,
-      file === undefined && overrides.replace !== undefined ? (scope ?? 'cluster') : scope,
-    ),
-    ...overrides,
-  };
+  if (flags.scope !== undefined)
+    throw usageError('--scope selects what --swarm generates, and cannot be combined with a scenario');
+  return { type: 'file', file, ...overrides, ...(only && { only }), ...(parameter && { parameter }) };
 }
 
-function selectPlainSource(
-  file: string | undefined,
-  swarm: boolean | undefined,
-  scope: string | undefined,
-): AnySource {
-  if ((file === undefined) !== (swarm === true)) {
-    throw new UserError(
-      'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
-      { exitCode: 2 },
+/** Returns undefined if each seed decides its scope. @throws UserError */
+function selectScope({ scope, component }: SwarmFlags, overrides: Overrides): SwarmSource['scope'] {
+  if (component !== undefined) return 'component';
+  if (scope === undefined) return overrides.replace === undefined ? undefined : 'cluster';
+  const [flag] = Object.keys(overrides);
+  if (scope === 'store' && flag !== undefined)
+    throw usageError(
+      `--${flag} cannot be combined with --scope store, which has no scheduler or controllers`,
     );
-  }
-  if (scope === undefined) return file === undefined ? { type: 'swarm' } : { type: 'file', file };
-  if (file !== undefined) {
-    throw new UserError('--scope selects what --swarm generates, and cannot be combined with a scenario', {
-      exitCode: 2,
-    });
-  }
   const known = [...swarmScopes, 'component' as const].find((each) => each === scope);
-  if (known !== undefined) return { type: 'swarm', scope: known };
-  throw new UserError(`invalid --scope ${JSON.stringify(scope)}: expected store, cluster or component`, {
-    exitCode: 2,
-  });
+  if (known !== undefined) return known;
+  throw usageError(`invalid --scope ${JSON.stringify(scope)}: expected store, cluster or component`);
 }
 
 /** Like `selectSource`, for a command that examines one run. */
@@ -122,8 +99,7 @@ export function loadComponentScenario(source: AnySource, seed: number): Componen
       : component && generateComponentScenario(component, seed);
   if (scenario === undefined) return undefined;
   const flag = (['only', 'replace', 'parameter'] as const).find((name) => source[name] !== undefined);
-  if (flag !== undefined)
-    throw new UserError(`--${flag} needs a cluster, but this scenario runs one component`, { exitCode: 2 });
+  if (flag !== undefined) throw usageError(`--${flag} needs a cluster, but this scenario runs one component`);
   const policy =
     source.policy ?? rebaseComponent(scenario, baseDirectoryOf(scenarioSourceOf(source)), '.').policy;
   if (policy === undefined) return scenario;

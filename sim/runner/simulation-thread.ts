@@ -1,5 +1,6 @@
 import { scriptPath, type ScriptName } from '../../src/host/program.ts';
 import { WorkerPool } from '../../src/host/worker-pool.ts';
+import { simulationYoungGeneration } from '../../src/platform/os/engine-limits.ts';
 import type { ParameterValues } from '../scenario/parameters.ts';
 import type { PairRun } from '../scenario/remedy/pair.ts';
 import type { RunOptions, TimedReport } from './scenario-run.ts';
@@ -43,9 +44,6 @@ export interface WorkerResponse {
   readonly memoryBytes: number;
 }
 
-/** Half of V8's default. A larger young generation saves less than 1% of the CPU time. */
-const youngGenerationMegabytes = 48;
-
 /**
  * A worker that holds more memory than this after a seed is replaced. There is no limit during a seed, because
  * a scenario with 1,000 agents needs several gigabytes.
@@ -65,9 +63,8 @@ export class SimulationThread<Source = WrittenSource> {
       threadsMax: 1,
       workerOptions: () => {
         this.#workersStarted++;
-        const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMegabytes };
         // The flags of a program that embeds drydock may be invalid here, such as --input-type.
-        return { workerData: this.#job, resourceLimits, execArgv: [] };
+        return { workerData: this.#job, resourceLimits: simulationYoungGeneration, execArgv: [] };
       },
       isReusable: ({ memoryBytes }) => memoryBytes <= retainedBytesMax,
     });

@@ -1,12 +1,10 @@
-import type { Command } from 'commander';
+import type { LoadableCommand } from './load-commands.ts';
 
-interface CommandEntry {
+interface CommandEntry extends LoadableCommand {
   /** The command's line in `drydock --help`, which must print without loading any command. */
   readonly summary: string;
   /** Omits a command for drydock's developers from `drydock --help`. The reference still has it. */
   readonly isUnlisted?: true;
-  /** Imports the command's code and returns the function that registers it. */
-  load(): Promise<(program: Command) => void>;
 }
 
 type Commands = Readonly<Record<string, CommandEntry>>;
@@ -117,7 +115,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
   'Test applications and controllers': {
     sim: {
       summary: 'simulate a failure scenario; `sim test` tests manifests',
-      load: async () => (await import('./commands/sim/sim.ts')).loadSimCommand(process.argv.slice(2)),
+      load: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
     },
     envtest: {
       summary: "provide the executables for controller-runtime's envtest",
@@ -127,7 +125,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
   'Study scheduling': {
     bench: {
       summary: 'compare policies; `bench plan` evaluates cluster changes',
-      load: async () => (await import('./commands/bench/bench.ts')).loadBenchCommand(process.argv.slice(2)),
+      load: async () => (await import('./commands/bench/bench.ts')).addBenchCommand,
     },
     policy: {
       summary: 'create, check and list scheduling policies',
@@ -147,3 +145,15 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
 };
 
 export const commandTable: Commands = Object.assign({}, ...Object.values(commandGroups));
+
+/** The commands that only drydock itself and its tools run. Neither the help nor the completion has them. */
+export const internalCommands: Readonly<Record<string, LoadableCommand>> = {
+  'address-keeper': {
+    load: async () => (await import('./commands/address-keeper.ts')).addAddressKeeperCommand,
+  },
+  'describe-commands': {
+    load: async () => (await import('./commands/describe-commands.ts')).addDescribeCommandsCommand,
+  },
+  'install-check': { load: async () => (await import('./commands/install-check.ts')).addInstallCheckCommand },
+  'server-agent': { load: async () => (await import('./commands/server-agent.ts')).addServerAgentCommand },
+};

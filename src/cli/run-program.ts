@@ -4,9 +4,10 @@ import { Command, CommanderError } from 'commander';
 
 import { UserError } from '../base/user-error.ts';
 import { stderrColors } from '../host/terminal/colors.ts';
-import { commandTable } from './command-table.ts';
+import { commandTable, internalCommands } from './command-table.ts';
 import { flushCompileCache } from './compile-cache.ts';
 import { groupFlags } from './help-groups.ts';
+import { loadCommands } from './load-commands.ts';
 import { rootDescription, rootHelp, versionText } from './root-help.ts';
 import { requireSupportedSystem } from './system-support.ts';
 
@@ -73,25 +74,21 @@ const hostCommands = new Set([
 ]);
 
 const needsAllCommands = requested === 'completion' || requested === 'describe-commands';
-for (const [name, { summary, load }] of Object.entries(commandTable)) {
+const table = { ...commandTable, ...internalCommands };
+const needed = Object.keys(table).filter(
+  (name) => name === requested || (needsAllCommands && name in commandTable),
+);
+await loadCommands(program, table, needed);
+for (const [name, { summary }] of Object.entries(commandTable)) {
+  const command = program.commands.find((each) => each.name() === name);
   // A placeholder is enough for "did you mean" suggestions.
-  if (!needsAllCommands && name !== requested) {
+  if (command === undefined) {
     program.command(name);
     continue;
   }
-  (await load())(program);
-  const command = program.commands.at(-1)!.summary(summary);
   if (hostCommands.has(name)) (await import('./flags/config-option.ts')).addConfigOption(command);
-  groupFlags(command);
+  groupFlags(command.summary(summary));
 }
-if (requested === 'describe-commands') {
-  (await import('./commands/describe-commands.ts')).addDescribeCommandsCommand(program);
-}
-if (requested === 'server-agent') (await import('./commands/server-agent.ts')).addServerAgentCommand(program);
-if (requested === 'address-keeper')
-  (await import('./commands/address-keeper.ts')).addAddressKeeperCommand(program);
-if (requested === 'install-check')
-  (await import('./commands/install-check.ts')).addInstallCheckCommand(program);
 
 // Loaded before the command runs, because an import may fail afterwards, such as when descriptors run out.
 const errors = requested === undefined ? undefined : await import('../host/environment-error.ts');

@@ -2,19 +2,18 @@ import { execFileSync } from 'node:child_process';
 import { Command } from 'commander';
 import { describe, expect, it, vi } from 'vitest';
 
-import { loadBenchCommand } from '../../src/cli/commands/bench/bench.ts';
+import { addBenchCommand } from '../../src/cli/commands/bench/bench.ts';
 import { addCompletionCommand } from '../../src/cli/commands/completion.ts';
 import { addUpCommand } from '../../src/cli/commands/up.ts';
 import { requires } from '../requirements.ts';
 
-const addBenchCommand = await loadBenchCommand([]);
+const program = new Command('drydock');
+addUpCommand(program);
+await addBenchCommand(program);
+addCompletionCommand(program);
 
 /** Returns the script that the command prints. */
 function scriptFor(shell: string): string {
-  const program = new Command('drydock');
-  addUpCommand(program);
-  addBenchCommand(program);
-  addCompletionCommand(program);
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   try {
     program.parse(['completion', shell], { from: 'user' });

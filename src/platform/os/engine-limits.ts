@@ -1,4 +1,4 @@
-/** Trades V8's memory against CPU time, with flags that take effect while the process runs. */
+/** All limits of V8's heap. They trade memory against CPU time, mostly with flags that take effect while the process runs. */
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -12,8 +12,25 @@ const mebibyte = 1024 ** 2;
  * Makes V8 collect the heap of every thread once it has grown by `percent` over the live size after the
  * previous collection. By default V8 lets it grow up to fourfold.
  */
-export function limitHeapGrowth(percent: number): void {
+function limitHeapGrowth(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);
+}
+
+const commandHeapGrowthPercent = {
+  /** Commands that keep whole traces in memory. */
+  traces: 25,
+  /** A plan's trials create much garbage, which the limit for traces would collect too often. */
+  plans: 75,
+  /**
+   * By default V8 retains the garbage of several seeds. Collecting it sooner takes 3% of the swarm's CPU time, and
+   * saves a quarter of its memory. A scenario file can have very short runs, for which it would take 10%.
+   */
+  swarm: 50,
+};
+
+/** Tunes V8 for a command that runs to completion. */
+export function tuneHeapFor(work: keyof typeof commandHeapGrowthPercent): void {
+  limitHeapGrowth(commandHeapGrowthPercent[work]);
 }
 
 /**
@@ -46,6 +63,9 @@ const smallSemiSpaceBytes = 8 * mebibyte;
 
 /** Gives a new thread the young generation of `limitYoungGeneration`. V8 counts three semi-spaces. */
 export const smallYoungGeneration = { maxYoungGenerationSizeMb: (3 * smallSemiSpaceBytes) / mebibyte };
+
+/** The limits of a thread that runs simulations: half of V8's default. More saves less than 1% of the CPU time. */
+export const simulationYoungGeneration = { maxYoungGenerationSizeMb: 48 };
 
 /**
  * Limits the young generation of a process with one busy thread, whose objects die quickly. V8 reads its limit only

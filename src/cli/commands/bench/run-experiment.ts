@@ -9,9 +9,9 @@ import { readDocument } from '../../../api/yaml/document.ts';
 import { mapOf } from '../../../api/formats/json.ts';
 import { YamlField } from '../../../host/files/yaml-field.ts';
 import { usageError } from '../../../host/options.ts';
+import { tuneHeapFor } from '../../../platform/os/engine-limits.ts';
 import type { ExperimentFlags } from './experiment-file.ts';
 import { runSweep, type SweepOptions } from './run-sweep.ts';
-import { tuneHeapForTraces } from './trace-heap.ts';
 
 export type ExperimentOptions = SweepOptions & ExperimentFlags;
 
@@ -33,7 +33,7 @@ export async function runExperiment(file: string, options: ExperimentOptions): P
   }
   const { parsePolicyExperiment } = await import('./policy-experiment.ts');
   const { policySweep } = await import('./policy-sweep.ts');
-  tuneHeapForTraces();
+  tuneHeapFor('traces');
   const base = process.cwd();
   // Plans keep their relative paths, so that their keys are the same on every machine.
   process.chdir(dirname(file));

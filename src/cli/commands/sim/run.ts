@@ -8,7 +8,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { invocation } from '../../../host/command-line.ts';
 import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
-import { limitHeapGrowth } from '../../../platform/os/engine-limits.ts';
+import { tuneHeapFor } from '../../../platform/os/engine-limits.ts';
 import { requireLinux } from '../../system-support.ts';
 import { flagsText } from './controller-options.ts';
 import type { RealFlags } from './real.ts';
@@ -147,12 +147,6 @@ async function runOne(source: AnySource, options: SimOptions): Promise<void> {
   if (report.verdict === 'failed') process.exitCode = 1;
 }
 
-/**
- * By default V8 retains the garbage of several seeds. Collecting it sooner takes 3% of the swarm's CPU time, and
- * saves a quarter of its memory. A scenario file can have very short runs, for which it would take 10%.
- */
-const swarmHeapGrowthPercent = 50;
-
 async function runSweep(source: AnySource, options: SimOptions): Promise<void> {
   const firstSeed = chooseFirstSeed(options);
   for (const flag of ['seed', 'print', 'log', 'real'] as const) {
@@ -192,7 +186,7 @@ async function runSweep(source: AnySource, options: SimOptions): Promise<void> {
   }).then(() => {
     isInterrupted = true;
   });
-  if (source.type === 'swarm') limitHeapGrowth(swarmHeapGrowthPercent);
+  if (source.type === 'swarm') tuneHeapFor('swarm');
   const swept = await sweepAny({
     interruption,
     source,

@@ -4,38 +4,31 @@ import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
 import { includeSecretsOption } from '../../../../sim/runner/exported-scenario.ts';
 import { guardOutputs } from '../../../../sim/runner/output-guard.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
+import { loadSubcommands } from '../../load-commands.ts';
 import type { SimOptions } from './run.ts';
 import { addScenarioArguments } from './scenario-arguments.ts';
 import { seedOption } from '../../flags/seed-options.ts';
 
-type AddCommand = (parent: Command) => void;
+/** The subcommands, in the order of the help. */
+const subcommands = {
+  test: { load: async () => (await import('./test/test.ts')).addTestCommand },
+  measure: { load: async () => (await import('./measure.ts')).addMeasureCommand },
+  list: { load: async () => (await import('./list.ts')).addListCommand },
+  shrink: { load: async () => (await import('./shrink.ts')).addShrinkCommand },
+  replay: { load: async () => (await import('./replay.ts')).addReplayCommand },
+  view: { load: async () => (await import('./view.ts')).addViewCommand },
+  history: { load: async () => (await import('./history.ts')).addHistoryCommand },
+  schema: { load: async () => (await import('./schema.ts')).addSchemaCommand },
+};
 
-/** The subcommands, in the order of the help. Loading all of them takes twice as long as loading one. */
-const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
-  ['test', async () => (await import('./test/test.ts')).addTestCommand],
-  ['measure', async () => (await import('./measure.ts')).addMeasureCommand],
-  ['list', async () => (await import('./list.ts')).addListCommand],
-  ['shrink', async () => (await import('./shrink.ts')).addShrinkCommand],
-  ['replay', async () => (await import('./replay.ts')).addReplayCommand],
-  ['view', async () => (await import('./view.ts')).addViewCommand],
-  ['history', async () => (await import('./history.ts')).addHistoryCommand],
-  ['schema', async () => (await import('./schema.ts')).addSchemaCommand],
-]);
-
-/** Returns a function that adds `drydock sim`, with the subcommands that `args` can run or list. */
-export async function loadSimCommand([command, ...args]: readonly string[]): Promise<AddCommand> {
-  const needsAll = command !== 'sim' || args.includes('--help') || args.includes('-h');
-  const needed = [...subcommands].filter(([name]) => needsAll || args.includes(name));
-  const adders = await Promise.all(needed.map(([, load]) => load()));
+export async function addSimCommand(program: Command): Promise<void> {
+  const sim = defineSimCommand(program);
+  await loadSubcommands(sim, subcommands);
   // The compile cache is valid only for code that is loaded before V8's flags change.
-  if (needed.length === 0) await import('./run.ts');
-  return (program) => {
-    const sim = addSimCommand(program);
-    for (const add of adders) add(sim);
-  };
+  if (sim.commands.length === 0) await import('./run.ts');
 }
 
-function addSimCommand(program: Command): Command {
+function defineSimCommand(program: Command): Command {
   return addScenarioArguments(program.command('sim'))
     // Flags that follow a subcommand belong to the subcommand.
     .enablePositionalOptions()
