@@ -183,7 +183,7 @@ const messageSearch =
 /** A program of eight lines or more in a constant, or one that is made from the text of a function. */
 const inlinePrograms = [
   /^(?:export )?const (?:\w*(?:[sS]cript|[pP]rogram|Functions?|Source)|code) = (?:String\.raw)?`(?:[^`\n]*\n){8}/m,
-  /\bnew (?:Script|Worker)\(\s*`/,
+  /\bnew (?:Script|Worker)\(\s*`(?:[^`\n]*\n){8}/,
   /\(\$\{(?:\w+\.toString\(\)|String\(\w+\))\}\)\(/,
 ];
 
