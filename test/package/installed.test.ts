@@ -181,7 +181,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 300_000 },
     expect(output).toMatch(/ pass 2\n. fail 0\n/);
   });
 
-  // Outside the release check, the test of the controller guide runs this example with the same program.
+  // Outside thorough mode, the test of the controller guide runs this example with the same program.
   // It runs as the current user, whose Go build cache is warm.
   if (isThorough)
     it('runs the Go operator example', { ...requires('go'), timeout: 900_000 }, () => {

@@ -36,7 +36,9 @@ const command = new Command('npm run bench -- commands')
 const options = command.opts<{ scale?: string; baseline?: string; json?: boolean }>();
 
 /** Together, these commands load most of the program. */
-const warmUps = ['completion bash', 'sim leader-crash', 'bench replay'].map((line) => line.split(' '));
+const warmUps = ['completion bash', 'sim leader-crash', 'bench replay --trace synthetic,jobs=20'].map(
+  (line) => line.split(' '),
+);
 
 /** Returns a function that runs a case with the build. Its cache starts with only the program's compiled code. */
 function prepareBuild(label: string, path: string): (name: string, scale: number) => Promise<CaseRun> {

@@ -85,7 +85,7 @@ function cloneStep(): Step {
 }
 
 /** The budget allows about a minute for one run of each of these cases, because the comparison needs 14. */
-const speedCases = ['start', 'store', 'cluster', 'replay', 'sim-idle', 'sim-test'];
+const speedCases = ['start', 'store', 'components', 'replay', 'sim-idle', 'sim-test'];
 
 function speedStep(): Step {
   const directory = 'bench/performance/commands';
