@@ -3,7 +3,7 @@ import { Format } from './format.ts';
 
 /**
  * Version 7 adds `version` to server.json, and version 8 `copyOf`. A directory without a version is from 0.4.0 or earlier.
- * `minorVersion` marks a directory that 0.7.0 or a later release has used.
+ * `minorVersion` is 1 in a directory that 0.7.0 has last used, and 2 after a later release.
  */
 export const serverDirectoryFormat = new Format('server directory format', 8);
 

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { jsonResponse, joinService } from '../../src/cluster/join/join-service.ts';
 import { guardJoin } from '../../src/cluster/join/oldest-peer.ts';
 import { agentDirectoryOf } from '../../src/host/data-directory.ts';
+import { withVersion } from '../../src/host/files/directory-format.ts';
 import { guardUpgrade } from '../../src/host/guard/upgrade.ts';
 import { loadCertificate } from '../../src/host/pki/certificates.ts';
 import { openServer } from '../../src/host/server/open-server.ts';
@@ -93,10 +94,21 @@ it.each([
     expect(await outcomeOf(guardUpgrade(role, write[role](server)))).toContain(expected);
 });
 
-it('lets no old server prevent the start of a directory of 0.7.0', async () => {
+it.each([
+  ['0.6.0', remedy],
+  ['0.7.0', 'admitted'],
+])('checks a directory of 0.7.0 beside a server that is %s', async (release, expected) => {
+  const server = await startApi(release);
+  for (const role of ['server', 'agent']) {
+    const guarding = guardUpgrade(role, write[role](server, { minorVersion: 1 }));
+    expect(await outcomeOf(guarding)).toContain(expected);
+  }
+});
+
+it('lets no old server prevent a later start of this release', async () => {
   const server = await startApi('0.6.0');
   for (const role of ['server', 'agent'])
-    expect(await outcomeOf(guardUpgrade(role, write[role](server, { minorVersion: 1 })))).toBe('admitted');
+    expect(await outcomeOf(guardUpgrade(role, write[role](server, withVersion(role, {}))))).toBe('admitted');
 });
 
 it("refuses a server while a container of its old agent runs, but not one of 0.7.0's", async () => {

@@ -12,9 +12,9 @@ import type { HostRole } from '../data-directory.ts';
 import { readTextIfExists, writeConfig } from './config-file.ts';
 
 /** Counts the additions that earlier releases ignore. Unlike `version`, it does not prevent a return to them. */
-const minorVersion = 1;
+const minorVersion = 2;
 /** The `minorVersion` that `oldestPeerRelease` stores. */
-const minorVersionOfOldestPeer = 1;
+export const minorVersionOfOldestPeer = 1;
 const formats = { server: serverDirectoryFormat, agent: agentDirectoryFormat };
 
 /** Call this before reading or changing anything in `directory`. @throws UserError if a newer release has used it */
@@ -23,10 +23,10 @@ export function checkDirectoryVersion(role: HostRole, directory: string): void {
   if (version !== undefined) formats[role].check(version, directory);
 }
 
-/** Reports whether the release that last used `directory` is too old for a rolling upgrade. */
-export function isBeforeOldestPeer(role: HostRole, directory: string): boolean {
+/** Reports whether the release that last used `directory` is older than this one, or than the one that stores `minor`. */
+export function isOfEarlierRelease(role: HostRole, directory: string, minor = minorVersion): boolean {
   const stored = readStored(role, directory);
-  return stored !== undefined && Number(stored['minorVersion'] ?? 0) < minorVersionOfOldestPeer;
+  return stored !== undefined && Number(stored['minorVersion'] ?? 0) < minor;
 }
 
 /** Converts the content of server.json or agent.json in memory. */

@@ -14,7 +14,7 @@ import { isLaunchedRunning } from '../../platform/os/process/launcher.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { agentDirectoryOf, type HostRole } from '../data-directory.ts';
-import { isBeforeOldestPeer } from '../files/directory-format.ts';
+import { isOfEarlierRelease, minorVersionOfOldestPeer } from '../files/directory-format.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
 import { readServerConfig } from '../server/server-config.ts';
@@ -24,11 +24,11 @@ const timeoutMillis = 3000;
 /**
  * Changes nothing. A server that does not respond counts as stopped.
  *
- * @throws UserError if `directory` is of a release that is too old, and a server or a container of that still runs
+ * @throws UserError if this release has not used `directory` yet, and a server or a container that is too old still runs
  */
 export async function guardUpgrade(role: HostRole, directory: string): Promise<void> {
   if (role === 'server') await guardUpgrade('agent', agentDirectoryOf(directory));
-  if (!isBeforeOldestPeer(role, directory)) return;
+  if (!isOfEarlierRelease(role, directory)) return;
   await (role === 'server' ? guardServer(directory) : guardAgent(directory));
 }
 
@@ -47,6 +47,7 @@ async function guardAgent(directory: string): Promise<void> {
   const config = readAgentConfig(directory);
   if (config === undefined) return;
   await rejectOldServers(config.nodeName, config.pkiDirectory, new KnownServers(config).all);
+  if (!isOfEarlierRelease('agent', directory, minorVersionOfOldestPeer)) return;
   for (const run of globSync('pods/*/*/*.run', { cwd: directory }))
     if (await isLaunchedRunning(join(directory, run)))
       throw refusal(config.nodeName, 'a container of this host');
