@@ -26,7 +26,9 @@ export const clearFaults: PortableAction<Roles> = {
     const hadFault = endFaults(faults, scope);
     // As in `heal`, this covers the links that the timeline does not list.
     const hadLinkFault = scope === 'all' && healLinks(context.world, scope);
-    const effect = hadFault || hadLinkFault || 'no selected host had a fault that it clears';
+    // A timeline can end with `clear-faults: all`, whether or not its faults have already ended.
+    const followsFault = scope === 'all' && faults.length > 0;
+    const effect = hadFault || hadLinkFault || followsFault || 'no selected host had a fault that it clears';
     return { hosts: scope === 'all' ? [] : scope, effect, isHarmless: true };
   },
 };

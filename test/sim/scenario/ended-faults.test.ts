@@ -127,6 +127,17 @@ describe('clear-faults: all', () => {
     );
   });
 
+  it('is no gap after faults that other steps have ended', async () => {
+    const timeline = [
+      { at: '1s', crash: 'server-1' },
+      { at: '+1s', restart: 'server-1' },
+      { at: '+1s', 'clear-faults': 'all' },
+    ];
+    const scenario = { name: 'a', cluster: { store: 1 }, timeline, expect: {}, duration: '4s' };
+    const { untested } = await simulate(readScenario(scenario, 's.yaml', '.'), { seed: 1, engine });
+    expect(untested).toBeUndefined();
+  });
+
   it('ends every fault', async () => {
     const timeline = Object.entries(faults).flatMap(([name, value], i) => [
       { at: i === 0 ? '5s' : '+10ms', [name]: value, ...(name === 'apply' && { wait: false }) },
