@@ -9,7 +9,7 @@ export type Subject = 'simulation' | 'controllers' | 'kubernetes' | 'host';
 const simulator: readonly Subject[] = ['simulation', 'controllers'];
 const node: readonly Subject[] = ['simulation', 'kubernetes', 'host'];
 
-/** No prefix contains another. A path without an entry concerns every subject, so a new directory is not overlooked. */
+/** The first match counts. A path without an entry concerns every subject, so a new directory is not overlooked. */
 export const subjectsByPrefix: Readonly<Record<string, readonly Subject[]>> = {
   'src/raft/': ['simulation'],
   'src/wal/': ['simulation'],
@@ -28,9 +28,13 @@ export const subjectsByPrefix: Readonly<Record<string, readonly Subject[]>> = {
   'src/streaming/': ['kubernetes'],
   'src/linux/': ['kubernetes', 'host'],
   'src/cli/': ['host'],
+  'src/host/agent/': ['kubernetes', 'host'],
+  'src/host/images/': ['kubernetes', 'host'],
+  'src/host/runtime/': ['kubernetes', 'host'],
+  'src/host/server/': ['kubernetes', 'host'],
   'src/host/': ['host'],
+  'src/diagnosis/': ['host'],
   'src/console/': [],
-  'src/diagnosis/': [],
   'src/page/': [],
   'sim/checks/': simulator,
   'sim/cluster/': simulator,

@@ -170,6 +170,8 @@ describe('the release check', () => {
     it.each([
       ['src/raft/log.ts', ['swarm']],
       ['src/host/install.ts', ['vm']],
+      ['src/host/runtime/cni.ts', ['conformance', 'vm']],
+      ['src/diagnosis/causes.ts', ['vm']],
       ['src/controllers/job.ts', ['swarm', 'upstream', 'conformance']],
       ['src/console/page.ts', []],
       ['src/base/lists.ts', names],
