@@ -5,27 +5,37 @@ import { join } from 'node:path';
 import { removeCgroups, rootCgroups } from '../../src/host/namespaces/cgroups.ts';
 import { sampleNumber } from '../thorough.ts';
 import { readCosts, writeCosts } from './costs.ts';
-import { addResults, findHead, readHistory, writeHistory } from './history.ts';
+import { addResults, findHead, readHistory, writeHistory, type History } from './history.ts';
 import { planRun, usage, type Plan } from './plan.ts';
 import { listTestFiles, root } from './projects.ts';
 import type { FileResult } from './result-reporter.ts';
-import { Steps } from './steps.ts';
+import { Steps, type RunOptions } from './steps.ts';
 
 const cgroup = `drydock-test-costs-${process.pid}`;
+const head = findHead();
+
+function saveResults(results: readonly FileResult[]): History {
+  const history = { ...addResults(readHistory(), results, head), sample: sampleNumber };
+  writeHistory(history);
+  return history;
+}
+
+/** Saves each failure at once, so that an interrupted run does not forget it. */
+const saving: RunOptions = { onResult: (result) => result.state === 'failed' && saveResults([result]) };
 
 /** Stops at the first tier that fails. The steps of a tier run side by side. */
 async function runTiers({ isWhole, files }: Plan, steps: Steps): Promise<boolean> {
   const tiers = [
     () => (isWhole || !existsSync(join(root, 'node_modules')) ? [steps.run('npm ci')] : []),
     () => [steps.run('npm run build'), ...(isWhole ? [steps.run('npm run check')] : [])],
-    () => [steps.run('.ci/install-tools'), ...(isWhole ? [steps.run('npm test')] : [])],
+    () => [steps.run('.ci/install-tools'), ...(isWhole ? [steps.run('npm test', undefined, saving)] : [])],
     // Commands in later tests would find a cluster in the default directory. `npm ci` erases this one.
     () => [
       isWhole
         ? steps.run('npm start -- --once --data-dir node_modules/.cache/cluster')
-        : steps.test('unit', files),
+        : steps.test('unit', files, saving),
     ],
-    () => [steps.test('system', files), steps.test('slow', files)],
+    () => [steps.test('system', files, saving), steps.test('slow', files, saving)],
   ];
   for (const start of tiers) {
     if ((await Promise.all(start())).includes(false)) return false;
@@ -57,7 +67,6 @@ function saveCosts(results: readonly FileResult[]): void {
 }
 
 async function run(plan: Plan): Promise<boolean> {
-  const head = findHead();
   if (plan.measure) startMeasuring();
   process.env['DRYDOCK_STRICT_TESTS'] = '1';
   process.env['DRYDOCK_SAMPLE'] = String(sampleNumber);
@@ -65,8 +74,7 @@ async function run(plan: Plan): Promise<boolean> {
   const steps = new Steps();
   const hasPassed = await runTiers(plan, steps);
 
-  const history = addResults(readHistory(), steps.results, head);
-  writeHistory({ ...history, sample: sampleNumber });
+  const history = saveResults(steps.results);
   const failed = history.failed.filter((name) => steps.results.some(({ file }) => file === name));
 
   steps.printSummary();
