@@ -286,6 +286,7 @@ describe.concurrent('usage errors', () => {
     ['agent --data-dir new', /is not an agent data directory .*`drydock token create` prints on a server/],
     ['status --json=yes', /'--json|unknown option/],
     ['sim', /expected either a scenario \(a file, or a name from `drydock sim list`\) or --swarm/],
+    ['sim --seed 5 replay leader-crash', /--seed has no effect before "replay"/],
     ['sim nope.yaml', /scenario "nope\.yaml" not found: .*drydock sim list/],
     [`sim ${tmpdir()}`, /cannot read .*: it is a directory/],
     [`sim ${scenarios}/leader-crash.yaml --seed x`, /invalid --seed "x": expected an integer/],

@@ -4,6 +4,7 @@ import { tuneEngineForGuests } from '../../../../sim/runner/engine-tuning.ts';
 import { includeSecretsOption } from '../../../../sim/runner/exported-scenario.ts';
 import { guardOutputs } from '../../../../sim/runner/output-guard.ts';
 import { failLevels, gapLevels } from '../../../../sim/search/fail-on.ts';
+import { usageError } from '../../../host/options.ts';
 import { loadSubcommands } from '../../load-commands.ts';
 import type { SimOptions } from './run.ts';
 import { addScenarioArguments } from './scenario-arguments.ts';
@@ -32,6 +33,13 @@ function defineSimCommand(program: Command): Command {
   return addScenarioArguments(program.command('sim'))
     // Flags that follow a subcommand belong to the subcommand.
     .enablePositionalOptions()
+    .hook('preSubcommand', (sim, subcommand) => {
+      const given = sim.options.find((option) => sim.getOptionValueSource(option.attributeName()) === 'cli');
+      if (given !== undefined)
+        throw usageError(
+          `${given.long} has no effect before "${subcommand.name()}": move it after that word`,
+        );
+    })
     .hook('preAction', tuneEngineForGuests)
     .hook('preAction', (_, action) => {
       // A swarm seed has no credentials of the user.
