@@ -12,7 +12,7 @@ const realHostCode: Readonly<Record<string, RegExp>> = {
 
 /** Reports whether a file belongs to the programs and tools around a cluster's components, or to a real Platform. */
 export function isOutsideCluster(path: string): boolean {
-  return /^src\/(cli|console|diagnosis|host|linux|page|platform\/(os|browser)|tools)\//.test(path);
+  return /^src\/(cli|console|diagnosis|host|linux|maelstrom|page|platform\/(os|browser)|tools)\//.test(path);
 }
 
 export function needsRealHost(path: string): boolean {
