@@ -127,7 +127,7 @@ describe('clear-faults: all', () => {
     );
   });
 
-  it('is no gap after faults that other steps have ended', async () => {
+  it('is not a gap after faults that other steps have ended', async () => {
     const timeline = [
       { at: '1s', crash: 'server-1' },
       { at: '+1s', restart: 'server-1' },
