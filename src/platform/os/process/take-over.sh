@@ -6,8 +6,8 @@ take() {
   for file in "$1".[0-9]*; do
     ! [ -e "$file" ] || [ "${file#*.}" -lt "$segment" ] || segment=$((${file#*.} + 1))
   done
-  until ln -s "$1.old" "$1.$segment"; do
-    [ -e "$1.$segment" ] || return
+  until failure=$(ln -s "$1.old" "$1.$segment" 2>&1); do
+    [ -e "$1.$segment" ] || { echo "$failure" >&2; return; }
     segment=$((segment + 1))
   done
   (exec <"$1.old"; { cat; exec cat <&4; } | keep "$1" $((segment + 1))) &
