@@ -48,8 +48,8 @@ export default defineConfig({
           provide: { reusesBootstrap: true },
         },
       },
-      // Long simulations and searches. They have no real deadlines, so CI gives them what other tests leave.
-      // That is little for as long as test hosts are running.
+      // Long simulations and searches. They have no real deadlines, so the release check gives them only what other
+      // tests leave. That is little for as long as test hosts are running.
       {
         extends: true,
         test: { name: 'slow', include: [slow], testTimeout: 3_000_000, hookTimeout: 3_000_000 },

@@ -23,6 +23,12 @@ function saveResults(results: readonly FileResult[]): History {
 /** Saves each failure at once, so that an interrupted run does not forget it. */
 const saving: RunOptions = { onResult: (result) => result.state === 'failed' && saveResults([result]) };
 
+/** Side by side, slow files would make system files miss their deadlines, because `nice` does not act across cgroups. */
+async function runSystemThenSlow(files: readonly string[], steps: Steps): Promise<boolean> {
+  const hasPassed = await steps.test('system', files, saving);
+  return (await steps.test('slow', files, saving)) && hasPassed;
+}
+
 /** Stops at the first tier that fails. The steps of a tier run side by side. */
 async function runTiers({ isWhole, files }: Plan, steps: Steps): Promise<boolean> {
   const tiers = [
@@ -35,7 +41,7 @@ async function runTiers({ isWhole, files }: Plan, steps: Steps): Promise<boolean
         ? steps.run('npm start -- --once --data-dir node_modules/.cache/cluster')
         : steps.test('unit', files, saving),
     ],
-    () => [steps.test('system', files, saving), steps.test('slow', files, saving)],
+    () => [runSystemThenSlow(files, steps)],
   ];
   for (const start of tiers) {
     if ((await Promise.all(start())).includes(false)) return false;

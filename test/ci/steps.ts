@@ -10,10 +10,7 @@ import { failureOf, type FileResult } from './result-reporter.ts';
 
 const excerptCharsMax = 8000;
 
-/**
- * Tests of real processes have deadlines, so no more of them run than there are cores. The tests that only compute
- * get what they leave, at a lower priority.
- */
+/** The release check runs slow files beside system files, which have deadlines. */
 const launchers: Readonly<Record<Project, readonly string[]>> = {
   unit: [],
   slow: ['env', 'DRYDOCK_TEST_PORT_RANGE=0', 'nice', '-n', '7'],

@@ -29,7 +29,7 @@ async function prepare(host, release) {
 }
 
 describe('the manual', { timeout: 900_000 }, () => {
-  // The rotations of CI have no room for another installation.
+  // CI has no room for another installation.
   if (isThorough)
     it('runs a workload on one host', requires('systemd-hosts', 'archive', 'kubectl'), async () => {
       await using hosts = await TestHosts.create(1, { init: 'systemd' });

@@ -220,7 +220,7 @@ describe('a live cluster', { ...requires('systemd-hosts', 'archive', 'release', 
   });
 });
 
-// The rotations of CI have no room for another cluster.
+// CI has no room for another cluster.
 if (isThorough) {
   describe('three servers', { ...requires('systemd-hosts', 'archive', 'kubectl'), timeout }, testOneHistory);
   describe(

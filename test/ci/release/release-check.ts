@@ -5,6 +5,8 @@
  * - A failure stands until the product that it ran changes, or a retry gives a reason.
  * - A carried result names a real pass of the same version and inputs, which no failure has followed.
  */
+import { availableParallelism } from 'node:os';
+
 import type { Steps } from '../steps.ts';
 import { concerns } from './concerns.ts';
 import type { Check, Result, Results } from './results.ts';
@@ -174,7 +176,9 @@ export class ReleaseCheck {
         onResult: ({ file, state, leftOut }) =>
           this.#record(group[files.indexOf(file)]!, state === 'failed' ? 'failed' : 'passed', { leftOut }),
       } satisfies Parameters<Steps['test']>[2];
-      await Promise.all([runner.test('system', files, options), runner.test('slow', files, options)]);
+      // Tests of real processes wait for half of their time, so the budget needs more workers than there are cores.
+      const crowded = { ...options, env: { ...env, VITEST_MAX_WORKERS: String(availableParallelism() + 1) } };
+      await Promise.all([runner.test('system', files, crowded), runner.test('slow', files, options)]);
     }
   }
 
