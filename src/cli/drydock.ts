@@ -10,7 +10,6 @@
 
 import { basename } from 'node:path';
 
-import { ignoreSignals } from '../platform/os/process/signals.ts';
 import { rootHelp, versionText } from './root-help.ts';
 
 /** A link with one of these names runs the matching command, for tools that look for the upstream binary. */
@@ -36,7 +35,7 @@ const [flag, ...rest] = process.argv.slice(2);
 if (flag === '--version' || flag === '-V') process.stdout.write(`${versionText()}\n`);
 else if ((flag === '--help' || flag === '-h') && rest.length === 0) process.stdout.write(rootHelp());
 else {
-  ignoreSignals();
+  (await import('../platform/os/process/signals.ts')).ignoreSignals();
   (await import('./compile-cache.ts')).enableCompileCache();
   await import('./run-program.ts');
 }

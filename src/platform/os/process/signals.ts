@@ -3,7 +3,7 @@
  * most of them, and on SIGUSR1 it would open its debugger to every local user.
  *
  * They get an empty handler instead of SIG_IGN, so a child starts with the defaults. Node ignores SIGPIPE and SIGXFSZ
- * itself, and cannot handle real-time signals. `--version` loads this file, so it must import nothing.
+ * itself, and cannot handle real-time signals. Signals are not ignored until this file has loaded, so it imports nothing.
  */
 
 const noDebuggerFlag = '--disable-sigusr1';
