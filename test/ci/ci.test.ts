@@ -101,7 +101,10 @@ describe('a run', () => {
   });
 
   it('has the files of the work tree and of the last commit, whatever changed before', () => {
-    expect(select([[guard], files], fresh, [guides])).toEqual(expect.arrayContaining([guard, guides]));
+    const scenarios = 'test/sim/scenario/scenarios.slow.test.ts';
+    expect(select([[scenarios], files], fresh, [guides])).toEqual(
+      expect.arrayContaining([scenarios, guides]),
+    );
   });
 
   it.each([
@@ -122,7 +125,8 @@ describe('a run', () => {
 
   it('reaches every file in turn if nothing changes', () => {
     let history = fresh;
-    for (let run = 0; run < 12; run++) {
+    const runs = Math.ceil(costOf(files) / (runSecondsMax - costOf([acceptanceTest])));
+    for (let run = 0; run < runs + 2; run++) {
       const results = select([[]], history).map((file) => ({ file, state: 'passed' }));
       history = addResults(history, results, '0');
     }

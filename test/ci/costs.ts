@@ -7,7 +7,7 @@ import { projectOf, root } from './projects.ts';
 /** The budget of all system and slow files, which the release check runs. */
 export const totalCpuSecondsMax = 8000;
 /** The budget of those in one run. The whole run then takes under 30 minutes on two cores of half the table's speed. */
-export const runSecondsMax = 1200;
+export const runSecondsMax = 1000;
 
 export interface Cost {
   readonly file: string;

@@ -1,5 +1,6 @@
 /** The program of .ci/run. It imports no package, because it starts before `npm ci`. */
 import { existsSync, mkdirSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
 import { removeCgroups, rootCgroups } from '../../src/host/namespaces/cgroups.ts';
@@ -13,6 +14,7 @@ import { Steps, type RunOptions } from './steps.ts';
 
 const cgroup = `drydock-test-costs-${process.pid}`;
 const head = findHead();
+const largeCpuSecondsMin = 100;
 
 function saveResults(results: readonly FileResult[]): History {
   const history = { ...addResults(readHistory(), results, head), sample: sampleNumber };
@@ -23,10 +25,22 @@ function saveResults(results: readonly FileResult[]): History {
 /** Saves each failure at once, so that an interrupted run does not forget it. */
 const saving: RunOptions = { onResult: (result) => result.state === 'failed' && saveResults([result]) };
 
-/** Side by side, slow files would make system files miss their deadlines, because `nice` does not act across cgroups. */
+/**
+ * System files have deadlines, which a slow machine misses if a large one shares its two cores. `nice` cannot protect
+ * them from slow files either, because it does not act across cgroups.
+ */
 async function runSystemThenSlow(files: readonly string[], steps: Steps): Promise<boolean> {
-  const hasPassed = await steps.test('system', files, saving);
-  return (await steps.test('slow', files, saving)) && hasPassed;
+  const large = readCosts().flatMap(({ file, cpuSeconds }) =>
+    cpuSeconds >= largeCpuSecondsMin && files.includes(file) ? [file] : [],
+  );
+  const small = files.filter((file) => !large.includes(file));
+  const env = { VITEST_MAX_WORKERS: String(Math.ceil(availableParallelism() / 2)) };
+  const successes = [
+    await steps.test('system', large, { ...saving, env }),
+    await steps.test('system', small, saving),
+    await steps.test('slow', files, saving),
+  ];
+  return !successes.includes(false);
 }
 
 /** Stops at the first tier that fails. The steps of a tier run side by side. */
