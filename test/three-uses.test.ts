@@ -30,11 +30,15 @@ describe('drydock', () => {
     expect(mine.decisionHash).not.toBe(builtIn.decisionHash);
   });
 
-  it('runs pods on a cluster of three servers, and leaves no process behind', async () => {
-    const { processes, pods } = await cluster.start();
-    expect(processes.filter(({ name }) => name.startsWith('server-'))).toHaveLength(3);
-    expect(pods).toHaveLength(3);
-    expect(await cluster.interrupt()).toBe(0);
-    expect(cluster.remainingProcesses()).toEqual([]);
-  });
+  it(
+    'runs pods on a cluster of three servers, and leaves no process behind',
+    { timeout: 300_000 },
+    async () => {
+      const { processes, pods } = await cluster.start();
+      expect(processes.filter(({ name }) => name.startsWith('server-'))).toHaveLength(3);
+      expect(pods).toHaveLength(3);
+      expect(await cluster.interrupt()).toBe(0);
+      expect(cluster.remainingProcesses()).toEqual([]);
+    },
+  );
 });

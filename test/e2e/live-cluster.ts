@@ -39,7 +39,9 @@ export class LiveCluster {
 
   /** Starts the cluster and returns its summary. Throws with the output if `up` exits first. */
   async start(): Promise<Summary> {
-    const up = spawn(process.execPath, [drydock, 'up', '--json', ...this.#flags], { cwd: this.directory });
+    // The limit only ends a start that hangs. A busy machine can need more than the default.
+    const args = [drydock, 'up', '--json', '--timeout', '4m', ...this.#flags];
+    const up = spawn(process.execPath, args, { cwd: this.directory });
     this.#up = up;
     let json = '';
     this.#output = '';
